@@ -40,9 +40,7 @@ mod voters;
 pub use acls::AclFilter;
 pub use balancer::{DiskState, copy_headroom};
 pub use balancing::BalanceView;
-pub use brokers::{
-    BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
-};
+pub use brokers::{BrokerDescription, Feature, QuorumDescription, QuorumReplica, ReplicaLog};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
 pub use dead_letters::DEAD_LETTER_TOPIC_CONFIG;
 pub use directories::{
@@ -74,9 +72,11 @@ pub use voters::{QuorumNode, QuorumNodes, REGISTERED_LISTENERS};
 
 use crate::cluster::ClusterConfig;
 use crate::endpoint::Endpoint;
+use crate::environment::{ClientRuntime, ToClientRuntime};
 use crate::error::CallError;
 use crate::link::{Link, SecuredLinkError};
 use crate::security::Security;
+use futures_util::future::BoxFuture;
 use model::time::{Duration, Instant};
 use model::{TopicId, Uuid};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
@@ -88,7 +88,6 @@ use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseTopic,
 };
 use protocol::{ErrorCode, Request};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
@@ -98,12 +97,12 @@ pub(crate) const TOPIC_RESOURCE: i8 = 2;
 const TOPIC_CONFIG: i8 = 1;
 
 /// An admin client, connected to one broker of a cluster.
-pub struct Admin<R: Runtime> {
-    runtime: R,
-    link: Link<R>,
+pub struct Admin {
+    runtime: ClientRuntime,
+    link: Link,
     config: ClusterConfig,
     security: Security,
-    peers: peers::Peers<R>,
+    peers: peers::Peers,
     /// The cached coordinator of each group.
     coordinators: BTreeMap<String, i32>,
     retry_timeout: Duration,
@@ -194,35 +193,54 @@ pub enum AdminError {
     Failed(CallError),
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Connects to the first reachable bootstrap server.
-    pub async fn connect(runtime: R, config: ClusterConfig) -> Result<Admin<R>, AdminError> {
+    pub async fn connect(runtime: impl ToClientRuntime, config: ClusterConfig) -> Result<Admin, AdminError> {
         Admin::connect_secured(runtime, config, Security::default()).await
     }
 
     /// Like [`Admin::connect`], with TLS or SASL. A failed login or certificate check is returned at once, as
     /// [`AdminError::Refused`].
     pub async fn connect_secured(
-        runtime: R,
+        runtime: impl ToClientRuntime,
+        config: ClusterConfig,
+        security: Security,
+    ) -> Result<Admin, AdminError> {
+        Admin::open(runtime.to_client_runtime(), config, security).await
+    }
+
+    fn open(
+        runtime: ClientRuntime,
         mut config: ClusterConfig,
         security: Security,
-    ) -> Result<Admin<R>, AdminError> {
-        let mut last_error = AdminError::Unreachable(String::new());
-        for index in 0..config.bootstrap.len() {
-            let endpoint = &config.bootstrap[index];
-            match open_link(&runtime, endpoint, &config.client_id, &security, config.setup_timeout).await {
-                Ok(link) => {
-                    // Further connections start with the server that has responded.
-                    config.bootstrap.rotate_left(index);
-                    let (peers, coordinators) = (peers::Peers::new(), BTreeMap::new());
-                    let retry_timeout = routing::RETRY_TIMEOUT;
-                    return Ok(Admin { runtime, link, config, security, peers, coordinators, retry_timeout });
+    ) -> BoxFuture<'static, Result<Admin, AdminError>> {
+        Box::pin(async move {
+            let mut last_error = AdminError::Unreachable(String::new());
+            for index in 0..config.bootstrap.len() {
+                let endpoint = &config.bootstrap[index];
+                match open_link(&runtime, endpoint, &config.client_id, &security, config.setup_timeout).await
+                {
+                    Ok(link) => {
+                        // Further connections start with the server that has responded.
+                        config.bootstrap.rotate_left(index);
+                        let (peers, coordinators) = (peers::Peers::new(), BTreeMap::new());
+                        let retry_timeout = routing::RETRY_TIMEOUT;
+                        return Ok(Admin {
+                            runtime,
+                            link,
+                            config,
+                            security,
+                            peers,
+                            coordinators,
+                            retry_timeout,
+                        });
+                    }
+                    Err(error @ AdminError::Refused { .. }) => return Err(error),
+                    Err(error) => last_error = error,
                 }
-                Err(error @ AdminError::Refused { .. }) => return Err(error),
-                Err(error) => last_error = error,
             }
-        }
-        Err(last_error)
+            Err(last_error)
+        })
     }
 
     /// Describes all topics, sorted by name.
@@ -267,31 +285,35 @@ impl<R: Runtime> Admin<R> {
         }
     }
 
-    async fn describe_topics(
+    fn describe_topics(
         &mut self,
         topics: Option<Vec<MetadataRequestTopic>>,
         create: bool,
-    ) -> Result<Vec<TopicDescription>, AdminError> {
-        let response = self.metadata(topics, create).await?;
-        let topics: Result<Vec<TopicDescription>, AdminError> =
-            response.topics.into_iter().filter(|topic| topic.name.is_some()).map(description).collect();
-        let mut topics = topics?;
-        topics.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(topics)
+    ) -> BoxFuture<'_, Result<Vec<TopicDescription>, AdminError>> {
+        Box::pin(async move {
+            let response = self.metadata(topics, create).await?;
+            let topics: Result<Vec<TopicDescription>, AdminError> =
+                response.topics.into_iter().filter(|topic| topic.name.is_some()).map(description).collect();
+            let mut topics = topics?;
+            topics.sort_by(|a, b| a.name.cmp(&b.name));
+            Ok(topics)
+        })
     }
 
     /// Requests the metadata of some topics or of all, and remembers the brokers' endpoints.
-    pub(crate) async fn metadata(
+    pub(crate) fn metadata(
         &mut self,
         topics: Option<Vec<MetadataRequestTopic>>,
         create: bool,
-    ) -> Result<MetadataResponse, AdminError> {
-        let request =
-            MetadataRequest { topics, allow_auto_topic_creation: create, ..MetadataRequest::default() };
-        let response = self.call(&request).await?;
-        check(response.error_code, None)?;
-        self.peers.update(&response);
-        Ok(response)
+    ) -> BoxFuture<'_, Result<MetadataResponse, AdminError>> {
+        Box::pin(async move {
+            let request =
+                MetadataRequest { topics, allow_auto_topic_creation: create, ..MetadataRequest::default() };
+            let response = self.call(&request).await?;
+            check(response.error_code, None)?;
+            self.peers.update(&response);
+            Ok(response)
+        })
     }
 
     /// Returns the configs that are set on the topic itself, without inherited defaults.
@@ -324,61 +346,66 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Creates a topic and returns once it exists.
-    pub async fn create_topic(&mut self, topic: &NewTopic) -> Result<(), AdminError> {
-        let configs = topic.configs.iter();
-        let configs = configs
-            .map(|(name, value)| CreatableTopicConfig { name: name.clone(), value: Some(value.clone()) });
-        let topic = CreatableTopic {
-            name: topic.name.clone(),
-            num_partitions: topic.partitions.unwrap_or(-1),
-            replication_factor: topic.replication_factor.unwrap_or(-1),
-            configs: configs.collect(),
-            ..CreatableTopic::default()
-        };
-        let timeout_ms = self.timeout_ms();
-        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only: false };
-        let mut retries = self.retries();
-        loop {
-            let response = self.call(&request).await?;
-            let result = response.topics.into_iter().next();
-            let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
-            match ErrorCode::from_code(result.error_code) {
-                ErrorCode::NotController if retries.wait_for_next(&self.runtime).await => {}
-                ErrorCode::TopicAlreadyExists if retries.count > 0 => return Ok(()),
-                _ => return check(result.error_code, result.error_message),
+    pub fn create_topic<'a>(&'a mut self, topic: &'a NewTopic) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let configs = topic.configs.iter();
+            let configs = configs
+                .map(|(name, value)| CreatableTopicConfig { name: name.clone(), value: Some(value.clone()) });
+            let topic = CreatableTopic {
+                name: topic.name.clone(),
+                num_partitions: topic.partitions.unwrap_or(-1),
+                replication_factor: topic.replication_factor.unwrap_or(-1),
+                configs: configs.collect(),
+                ..CreatableTopic::default()
+            };
+            let timeout_ms = self.timeout_ms();
+            let request = CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only: false };
+            let mut retries = self.retries();
+            loop {
+                let response = self.call(&request).await?;
+                let result = response.topics.into_iter().next();
+                let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
+                match ErrorCode::from_code(result.error_code) {
+                    ErrorCode::NotController if retries.wait_for_next(&self.runtime).await => {}
+                    ErrorCode::TopicAlreadyExists if retries.count > 0 => return Ok(()),
+                    _ => return check(result.error_code, result.error_message),
+                }
             }
-        }
+        })
     }
 
     /// Deletes a topic.
-    pub async fn delete_topic(&mut self, name: &str) -> Result<(), AdminError> {
-        let request = DeleteTopicsRequest {
-            topics: vec![DeleteTopicState { name: Some(name.to_string()), topic_id: Uuid::ZERO }],
-            timeout_ms: self.timeout_ms(),
-            ..DeleteTopicsRequest::default()
-        };
-        // Version 6 moved the topic names to a different field.
-        let by_name = DeleteTopicsRequest {
-            topics: Vec::new(),
-            topic_names: vec![name.to_string()],
-            timeout_ms: request.timeout_ms,
-        };
-        let mut retries = self.retries();
-        loop {
-            let old = self.link.version::<DeleteTopicsRequest>(i16::MAX).is_some_and(|version| version < 6);
-            let response = self.call(if old { &by_name } else { &request }).await?;
-            let result = response.responses.into_iter().next();
-            let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
-            match ErrorCode::from_code(result.error_code) {
-                ErrorCode::NotController if retries.wait_for_next(&self.runtime).await => {}
-                ErrorCode::UnknownTopicOrPartition if retries.count > 0 => return Ok(()),
-                _ => return check(result.error_code, result.error_message),
+    pub fn delete_topic<'a>(&'a mut self, name: &'a str) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let request = DeleteTopicsRequest {
+                topics: vec![DeleteTopicState { name: Some(name.to_string()), topic_id: Uuid::ZERO }],
+                timeout_ms: self.timeout_ms(),
+                ..DeleteTopicsRequest::default()
+            };
+            // Version 6 moved the topic names to a different field.
+            let by_name = DeleteTopicsRequest {
+                topics: Vec::new(),
+                topic_names: vec![name.to_string()],
+                timeout_ms: request.timeout_ms,
+            };
+            let mut retries = self.retries();
+            loop {
+                let old =
+                    self.link.version::<DeleteTopicsRequest>(i16::MAX).is_some_and(|version| version < 6);
+                let response = self.call(if old { &by_name } else { &request }).await?;
+                let result = response.responses.into_iter().next();
+                let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
+                match ErrorCode::from_code(result.error_code) {
+                    ErrorCode::NotController if retries.wait_for_next(&self.runtime).await => {}
+                    ErrorCode::UnknownTopicOrPartition if retries.count > 0 => return Ok(()),
+                    _ => return check(result.error_code, result.error_message),
+                }
             }
-        }
+        })
     }
 
     /// Opens another client with the same settings, for calls that run concurrently with this client's.
-    pub fn connect_again(&self) -> impl Future<Output = Result<Admin<R>, AdminError>> + use<R> {
+    pub fn connect_again(&self) -> impl Future<Output = Result<Admin, AdminError>> + use<> {
         let (runtime, config, security) = (self.runtime.clone(), self.config.clone(), self.security.clone());
         let timeouts = (self.peers.connect_timeout, self.retry_timeout);
         async move {
@@ -389,7 +416,7 @@ impl<R: Runtime> Admin<R> {
     }
 
     pub(crate) async fn call<Q: Request>(&mut self, request: &Q) -> Result<Q::Response, AdminError> {
-        let response = self.link.call(&self.runtime, request, self.config.request_timeout).await;
+        let response = self.link.call(request, self.config.request_timeout).await;
         response.unwrap_or(Err(CallError::Unspoken)).map_err(AdminError::Failed)
     }
 
@@ -403,13 +430,13 @@ impl<R: Runtime> Admin<R> {
     }
 }
 
-async fn open_link<R: Runtime>(
-    runtime: &R,
+async fn open_link(
+    runtime: &ClientRuntime,
     endpoint: &Endpoint,
     client_id: &str,
     security: &Security,
     timeout: Duration,
-) -> Result<Link<R>, AdminError> {
+) -> Result<Link, AdminError> {
     let opened = Link::open_secured(runtime, endpoint, client_id, security, runtime.now() + timeout).await;
     opened.map_err(|error| match error {
         SecuredLinkError::Rejected(why) => {
@@ -428,7 +455,7 @@ struct Retries {
 
 impl Retries {
     /// Waits before the next retry. Returns false if the retry would start after the deadline.
-    async fn wait_for_next(&mut self, runtime: &impl Runtime) -> bool {
+    async fn wait_for_next(&mut self, runtime: &ClientRuntime) -> bool {
         self.count += 1;
         let next = runtime.now() + self.pause;
         if next < self.deadline {

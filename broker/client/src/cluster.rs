@@ -16,6 +16,7 @@
 use crate::backoff::Backoff;
 use crate::broker_rotation::BrokerRotation;
 use crate::endpoint::Endpoint;
+use crate::environment::ClientRuntime;
 use crate::error::{CallError, Ending};
 use crate::link::{Link, SecuredLinkError};
 use crate::metadata::{Freshness, Metadata};
@@ -23,7 +24,6 @@ use crate::security::{AuthenticationError, Security};
 use model::time::{Duration, Instant};
 use protocol::Request;
 use protocol::messages::metadata::MetadataResponse;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::mpsc;
 
@@ -82,16 +82,16 @@ pub enum Peer {
 }
 
 /// An opaque event to pass to [`Cluster::handle`].
-pub struct Event<R: Runtime, T>(EventKind<R, T>);
+pub struct Event<T>(EventKind<T>);
 
-enum EventKind<R: Runtime, T> {
-    Opened { peer: Peer, connection_id: u64, result: Result<Link<R>, SecuredLinkError> },
+enum EventKind<T> {
+    Opened { peer: Peer, connection_id: u64, result: Result<Link, SecuredLinkError> },
     Metadata { peer: Peer, connection_id: u64, result: Result<MetadataResponse, CallError> },
     Response { peer: Peer, connection_id: u64, broken: bool, response: T },
 }
 
 /// The state of the connection to one broker.
-enum ConnectionState<R: Runtime> {
+enum ConnectionState {
     /// Disconnected after `failures` consecutive failures, with no reconnect before `until`.
     Down {
         until: Instant,
@@ -106,17 +106,17 @@ enum ConnectionState<R: Runtime> {
     Open {
         connection_id: u64,
         endpoint: Endpoint,
-        link: Link<R>,
+        link: Link,
     },
 }
 
 /// A client's metadata and connections. `T` is the type into which the owner converts its responses.
-pub struct Cluster<R: Runtime, T> {
-    runtime: R,
+pub struct Cluster<T> {
+    runtime: ClientRuntime,
     config: ClusterConfig,
     security: Security,
     metadata: Metadata,
-    connections: BTreeMap<Peer, ConnectionState<R>>,
+    connections: BTreeMap<Peer, ConnectionState>,
     /// The next connection ID. IDs distinguish successive connections to the same broker.
     next_connection_id: u64,
     /// The brokers to skip for Metadata requests: already tried since the last response, or unresponsive.
@@ -125,18 +125,18 @@ pub struct Cluster<R: Runtime, T> {
     trouble: Option<(Endpoint, SecuredLinkError)>,
     /// A failed login or certificate check that the owner has not taken yet.
     rejection: Option<AuthenticationError>,
-    sender: mpsc::Sender<Event<R, T>>,
-    events: mpsc::Receiver<Event<R, T>>,
+    sender: mpsc::Sender<Event<T>>,
+    events: mpsc::Receiver<Event<T>>,
 }
 
-impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
+impl<T: Send + 'static> Cluster<T> {
     /// Creates a cluster view without connecting to any broker.
-    pub fn new(runtime: R, config: ClusterConfig) -> Cluster<R, T> {
+    pub fn new(runtime: ClientRuntime, config: ClusterConfig) -> Cluster<T> {
         Cluster::secured(runtime, config, Security::default())
     }
 
     /// Like [`Cluster::new`], with TLS or SASL.
-    pub fn secured(runtime: R, config: ClusterConfig, security: Security) -> Cluster<R, T> {
+    pub fn secured(runtime: ClientRuntime, config: ClusterConfig, security: Security) -> Cluster<T> {
         assert!(!config.bootstrap.is_empty(), "the bootstrap list must not be empty");
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         Cluster {
@@ -180,12 +180,12 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     }
 
     /// Waits for the next event. This method is cancel-safe.
-    pub async fn event(&mut self) -> Event<R, T> {
+    pub async fn event(&mut self) -> Event<T> {
         self.events.recv().await.expect("the cluster holds a sender, so the channel stays open")
     }
 
     /// Processes an event. Returns the converted response if the event completes one of the owner's requests.
-    pub fn handle(&mut self, event: Event<R, T>) -> Option<T> {
+    pub fn handle(&mut self, event: Event<T>) -> Option<T> {
         let now = self.runtime.now();
         match event.0 {
             EventKind::Opened { peer, connection_id, result } => {
@@ -358,7 +358,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         peer: Peer,
         newest: i16,
         request: &Q,
-        make_event: impl FnOnce(Peer, u64, Result<Q::Response, CallError>) -> EventKind<R, T> + Send + 'static,
+        make_event: impl FnOnce(Peer, u64, Result<Q::Response, CallError>) -> EventKind<T> + Send + 'static,
     ) -> Result<(), CallError> {
         let (connection_id, link, version) = self.open_link::<Q>(peer, newest)?;
         let pending = link.post(version, request)?;
@@ -394,11 +394,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     }
 
     /// Returns the open connection to `peer`, its ID and the request version to use.
-    fn open_link<Q: Request>(
-        &mut self,
-        peer: Peer,
-        newest: i16,
-    ) -> Result<(u64, &mut Link<R>, i16), CallError> {
+    fn open_link<Q: Request>(&mut self, peer: Peer, newest: i16) -> Result<(u64, &mut Link, i16), CallError> {
         match self.connections.get_mut(&peer) {
             Some(ConnectionState::Open { connection_id, link, .. }) => {
                 let version = link.version::<Q>(newest).ok_or(CallError::Unspoken)?;
@@ -411,7 +407,8 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     /// Returns a connected peer that satisfies `eligible`. If there is none, starts connecting to one.
     fn ready_among(&mut self, eligible: impl Fn(&Peer) -> bool) -> Option<Peer> {
         let now = self.runtime.now();
-        let open = |state: &ConnectionState<R>| matches!(state, ConnectionState::Open { link, .. } if link.is_open());
+        let open =
+            |state: &ConnectionState| matches!(state, ConnectionState::Open { link, .. } if link.is_open());
         let ready: Vec<Peer> = self
             .connections
             .iter()
@@ -421,7 +418,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         if !ready.is_empty() {
             return Some(ready[self.random_index(ready.len())]);
         }
-        let may_be_reachable = |state: &ConnectionState<R>| matches!(state, ConnectionState::Opening { since, .. } if *since + SLOW_CONNECT_THRESHOLD > now);
+        let may_be_reachable = |state: &ConnectionState| matches!(state, ConnectionState::Opening { since, .. } if *since + SLOW_CONNECT_THRESHOLD > now);
         if self.connections.iter().any(|(peer, state)| may_be_reachable(state) && eligible(peer)) {
             return None;
         }
@@ -479,7 +476,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         &mut self,
         peer: Peer,
         connection_id: u64,
-        result: Result<Link<R>, SecuredLinkError>,
+        result: Result<Link, SecuredLinkError>,
         now: Instant,
     ) {
         let Some(ConnectionState::Opening { connection_id: awaited, endpoint, failures, .. }) =

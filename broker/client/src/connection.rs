@@ -9,11 +9,14 @@ mod secured;
 
 pub use raw::RawConnection;
 
+use crate::environment::{Abort, ClientRuntime, ToClientRuntime};
 use crate::error::{CallError, ConnectError, Ending};
+use crate::socket::Socket;
 use bytes::{Buf, BufMut, Bytes};
+use futures_util::future::BoxFuture;
 use model::time::Instant;
 use protocol::{Frame, Request};
-use runtime::{Runtime, Stream, Task};
+use runtime::Stream;
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
@@ -35,15 +38,15 @@ const READ_BUFFER_BYTES: usize = 16 << 10;
 const IN_FLIGHT_MAX: usize = 256;
 
 /// A connection to a broker. Dropping it closes the socket and fails pending calls with [`Ending::Here`].
-pub struct Connection<R: Runtime> {
-    runtime: R,
+pub struct Connection {
+    pub(crate) runtime: ClientRuntime,
     client_id: Option<String>,
     next_correlation_id: i32,
     outbox: mpsc::Sender<Outgoing>,
     /// The queue of expected responses. The reader closes it when the connection ends.
     expect: mpsc::Sender<Expected>,
-    writer: R::Task<()>,
-    reader: R::Task<()>,
+    abort_writer: Abort,
+    abort_reader: Abort,
     /// Whether the connection has TLS or SASL. Its writer may then end it, after a failed login.
     is_secured: bool,
 }
@@ -61,31 +64,34 @@ struct Expected {
 
 /// An in-flight request. Dropping it does not cancel the request.
 #[must_use = "the response is discarded unless it is awaited"]
-pub struct Pending<R: Runtime, Q: Request> {
-    runtime: R,
+pub struct Pending<Q: Request> {
+    runtime: ClientRuntime,
     version: i16,
     answer: oneshot::Receiver<Result<Bytes, Ending>>,
     request: PhantomData<fn() -> Q>,
 }
 
-impl<R: Runtime> Connection<R> {
+impl Connection {
     /// Connects, or times out at `deadline`. `client_id` is sent in every request header.
-    pub async fn open(
-        runtime: &R,
+    pub fn open<'a>(
+        runtime: &'a dyn ToClientRuntime,
         addr: SocketAddr,
-        client_id: &str,
+        client_id: &'a str,
         deadline: Instant,
-    ) -> Result<Connection<R>, ConnectError> {
-        let stream = Self::connect(runtime, addr, deadline).await?;
-        Ok(Connection::start_plaintext(runtime, client_id, stream))
+    ) -> BoxFuture<'a, Result<Connection, ConnectError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let stream = Self::connect(runtime, addr, deadline).await?;
+            Ok(Connection::start_plaintext(runtime, client_id, stream))
+        })
     }
 
     /// Opens only the TCP stream.
     pub async fn connect(
-        runtime: &R,
+        runtime: &ClientRuntime,
         addr: SocketAddr,
         deadline: Instant,
-    ) -> Result<R::Stream, ConnectError> {
+    ) -> Result<Socket, ConnectError> {
         tokio::select! {
             biased;
             stream = runtime.connect(addr) => stream.map_err(|e| ConnectError::Failed(e.kind())),
@@ -93,18 +99,18 @@ impl<R: Runtime> Connection<R> {
         }
     }
 
-    fn start_plaintext(runtime: &R, client_id: &str, stream: R::Stream) -> Connection<R> {
+    fn start_plaintext(runtime: &ClientRuntime, client_id: &str, stream: Socket) -> Connection {
         let (reader, writer) = stream.into_split();
         Connection::start(runtime, client_id, reader, |outgoing, expect| write(writer, outgoing, expect))
     }
 
     /// Starts the two tasks. `writer` returns the future of the one that writes.
     fn start<F: Future<Output = ()> + Send + 'static>(
-        runtime: &R,
+        runtime: &ClientRuntime,
         client_id: &str,
         reader: impl AsyncRead + Send + Unpin + 'static,
         writer: impl FnOnce(mpsc::Receiver<Outgoing>, mpsc::Sender<Expected>) -> F,
-    ) -> Connection<R> {
+    ) -> Connection {
         let (outbox, outgoing) = mpsc::channel(IN_FLIGHT_MAX);
         let (expect, expected) = mpsc::channel(IN_FLIGHT_MAX);
         Connection {
@@ -113,8 +119,8 @@ impl<R: Runtime> Connection<R> {
             next_correlation_id: 0,
             outbox,
             expect: expect.clone(),
-            writer: runtime.spawn("client-writer", writer(outgoing, expect)),
-            reader: runtime.spawn("client-reader", read(reader, expected)),
+            abort_writer: runtime.spawn("client-writer", writer(outgoing, expect)),
+            abort_reader: runtime.spawn("client-reader", read(reader, expected)),
             is_secured: false,
         }
     }
@@ -130,14 +136,14 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Queues a request for writing. Use [`Pending::response`] to wait for the response.
-    pub async fn send<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
+    pub async fn send<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<Q>, CallError> {
         let (sender, response) = oneshot::channel();
         self.submit(version, request, Some(sender)).await?;
         Ok(Pending { runtime: self.runtime.clone(), version, answer: response, request: PhantomData })
     }
 
     /// Like [`Connection::send`], but fails instead of waiting when too many requests are in flight.
-    pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
+    pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<Q>, CallError> {
         let (sender, response) = oneshot::channel();
         let outgoing = self.outgoing(version, request, Some(sender))?;
         self.try_enqueue(outgoing)?;
@@ -201,14 +207,14 @@ impl<R: Runtime> Connection<R> {
     }
 }
 
-impl<R: Runtime> Drop for Connection<R> {
+impl Drop for Connection {
     fn drop(&mut self) {
-        self.writer.abort();
-        self.reader.abort();
+        (self.abort_writer)();
+        (self.abort_reader)();
     }
 }
 
-impl<R: Runtime, Q: Request> Pending<R, Q> {
+impl<Q: Request> Pending<Q> {
     /// Waits for the response until `deadline`.
     pub async fn response(self, deadline: Instant) -> Result<Q::Response, CallError> {
         let frame = tokio::select! {

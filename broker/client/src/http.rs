@@ -6,10 +6,13 @@ mod url;
 
 use crate::connection::attempt_deadline;
 use crate::endpoint::Endpoint;
+use crate::environment::{ClientRuntime, ToClientRuntime};
 use crate::security::{Lookup, Security};
+use crate::socket::Socket;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST, LOCATION};
 use hyper::{Request, Response};
@@ -17,7 +20,6 @@ use model::security::Secret;
 use model::text::escape;
 use model::time::Instant;
 use proxy::Proxy;
-use runtime::Runtime;
 use std::error::Error;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
@@ -126,85 +128,98 @@ impl HttpEndpoint {
     }
 
     /// Sends a request, and returns the status and the body of the response, whatever the status is.
-    pub async fn call<R: Runtime>(
-        &self,
-        runtime: &R,
-        request: JsonRequest<'_>,
+    pub fn call<'a>(
+        &'a self,
+        runtime: &'a dyn ToClientRuntime,
+        request: JsonRequest<'a>,
         bytes_max: usize,
         deadline: Instant,
-    ) -> Result<(u16, Bytes), HttpError> {
-        let target = [self.url.path().trim_end_matches('/'), request.path].concat();
-        let mut head = Request::builder().method(request.method);
-        if let Some(authorization) = request.authorization {
-            head = head.header(AUTHORIZATION, authorization.expose());
-        }
-        if request.body.is_some() {
-            head = head.header(CONTENT_TYPE, "application/json");
-        }
-        let body = Bytes::copy_from_slice(request.body.unwrap_or_default().as_bytes());
-        let response = self.send(runtime, head, &target, body, bytes_max, deadline).await?;
-        Ok((response.status().as_u16(), response.into_body()))
+    ) -> BoxFuture<'a, Result<(u16, Bytes), HttpError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let target = [self.url.path().trim_end_matches('/'), request.path].concat();
+            let mut head = Request::builder().method(request.method);
+            if let Some(authorization) = request.authorization {
+                head = head.header(AUTHORIZATION, authorization.expose());
+            }
+            if request.body.is_some() {
+                head = head.header(CONTENT_TYPE, "application/json");
+            }
+            let body = Bytes::copy_from_slice(request.body.unwrap_or_default().as_bytes());
+            let response = self.send(runtime, head, &target, body, bytes_max, deadline).await?;
+            Ok((response.status().as_u16(), response.into_body()))
+        })
     }
 
     /// Parses `url`. For `https`, it loads the `ssl.*` settings that `ssl` returns. Without a truststore, it
     /// trusts `tidemark.default.truststore.*`, or else the system's certificate authorities. `ssl` also gives
     /// `tidemark.proxy.*`.
-    pub async fn load<R: Runtime>(
-        runtime: &R,
-        url: &str,
-        ssl: &Lookup<'_>,
-    ) -> Result<HttpEndpoint, HttpError> {
-        let url = Url::parse(url)?;
-        let proxy = Proxy::of_scheme(url.scheme(), ssl)?;
-        if !url.is_https {
-            return Ok(HttpEndpoint { url, proxy, tls: None, tls_without_key: None });
-        }
-        let own = ["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem"];
-        let has_truststore = own.into_iter().any(|name| ssl(name).is_some_and(|it| !it.trim().is_empty()));
-        let with_key = |name: &str| match name.strip_prefix("ssl.truststore.") {
-            Some(part) if !has_truststore => ssl(&format!("tidemark.default.truststore.{part}")),
-            _ => ssl(name),
-        };
-        let is_of_key = |name: &str| name.starts_with("ssl.key") || name.starts_with("ssl.certificate.");
-        let without_key = |name: &str| with_key(name).filter(|_| !is_of_key(name));
-        let invalid = |error: &dyn fmt::Display| HttpError::Config(error.to_string());
-        let settings = TlsSettings::parse(with_key).map_err(|error| invalid(&error))?;
-        let tls = Connector::load(runtime, &settings).await.map_err(|error| invalid(&error))?;
-        let mut tls_without_key = None;
-        if settings.has_keystore() {
-            let settings = TlsSettings::parse(without_key).map_err(|error| invalid(&error))?;
-            tls_without_key =
-                Some(Connector::load(runtime, &settings).await.map_err(|error| invalid(&error))?);
-        }
-        Ok(HttpEndpoint { url, proxy, tls: Some(tls), tls_without_key })
+    pub fn load<'a>(
+        runtime: &'a dyn ToClientRuntime,
+        url: &'a str,
+        ssl: &'a Lookup<'a>,
+    ) -> BoxFuture<'a, Result<HttpEndpoint, HttpError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let url = Url::parse(url)?;
+            let proxy = Proxy::of_scheme(url.scheme(), ssl)?;
+            if !url.is_https {
+                return Ok(HttpEndpoint { url, proxy, tls: None, tls_without_key: None });
+            }
+            let own =
+                ["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem"];
+            let has_truststore =
+                own.into_iter().any(|name| ssl(name).is_some_and(|it| !it.trim().is_empty()));
+            let with_key = |name: &str| match name.strip_prefix("ssl.truststore.") {
+                Some(part) if !has_truststore => ssl(&format!("tidemark.default.truststore.{part}")),
+                _ => ssl(name),
+            };
+            let is_of_key = |name: &str| name.starts_with("ssl.key") || name.starts_with("ssl.certificate.");
+            let without_key = |name: &str| with_key(name).filter(|_| !is_of_key(name));
+            let invalid = |error: &dyn fmt::Display| HttpError::Config(error.to_string());
+            let settings = TlsSettings::parse(with_key).map_err(|error| invalid(&error))?;
+            let tls = runtime.load_tls(&settings).await.map_err(|error| invalid(&error))?;
+            let mut tls_without_key = None;
+            if settings.has_keystore() {
+                let settings = TlsSettings::parse(without_key).map_err(|error| invalid(&error))?;
+                tls_without_key = Some(runtime.load_tls(&settings).await.map_err(|error| invalid(&error))?);
+            }
+            Ok(HttpEndpoint { url, proxy, tls: Some(tls), tls_without_key })
+        })
     }
 
     /// Sends a GET request and returns the body of the response. It follows up to 20 redirects that keep the
     /// scheme. Other hosts and ports do not get the client certificate.
-    pub async fn get<R: Runtime>(
-        &self,
-        runtime: &R,
+    pub fn get<'a>(
+        &'a self,
+        runtime: &'a dyn ToClientRuntime,
         bytes_max: usize,
         deadline: Instant,
-    ) -> Result<Bytes, HttpError> {
-        let mut next = self.clone();
-        for _ in 0..=REDIRECTS_MAX {
-            let (head, target) = (Request::builder(), &next.url.target);
-            let response = next.send(runtime, head, target, Bytes::new(), bytes_max, deadline).await?;
-            let is_redirect = matches!(response.status().as_u16(), 300..=303 | 307 | 308);
-            let location = response.headers().get(LOCATION).and_then(|value| value.to_str().ok());
-            let Some(location) = location.filter(|_| is_redirect) else { return body_of_success(response) };
-            next.url = next.url.redirected(location)?;
-            let without_key = self.tls_without_key.as_ref().filter(|_| next.url.address != self.url.address);
-            next.tls = without_key.or(self.tls.as_ref()).cloned();
-        }
-        Err(HttpError::Failed(format!("more than {REDIRECTS_MAX} redirects")))
+    ) -> BoxFuture<'a, Result<Bytes, HttpError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let mut next = self.clone();
+            for _ in 0..=REDIRECTS_MAX {
+                let (head, target) = (Request::builder(), &next.url.target);
+                let response = next.send(runtime, head, target, Bytes::new(), bytes_max, deadline).await?;
+                let is_redirect = matches!(response.status().as_u16(), 300..=303 | 307 | 308);
+                let location = response.headers().get(LOCATION).and_then(|value| value.to_str().ok());
+                let Some(location) = location.filter(|_| is_redirect) else {
+                    return body_of_success(response);
+                };
+                next.url = next.url.redirected(location)?;
+                let without_key =
+                    self.tls_without_key.as_ref().filter(|_| next.url.address != self.url.address);
+                next.tls = without_key.or(self.tls.as_ref()).cloned();
+            }
+            Err(HttpError::Failed(format!("more than {REDIRECTS_MAX} redirects")))
+        })
     }
 
     /// Posts a URL-encoded form with this `Authorization` header, and returns the body of the response.
-    pub async fn post_form<R: Runtime>(
+    pub(crate) async fn post_form(
         &self,
-        runtime: &R,
+        runtime: &ClientRuntime,
         authorization: &Secret,
         form: &str,
         bytes_max: usize,
@@ -218,9 +233,9 @@ impl HttpEndpoint {
         self.send(runtime, head, &self.url.target, body, bytes_max, deadline).await.and_then(body_of_success)
     }
 
-    async fn send<R: Runtime>(
+    async fn send(
         &self,
-        runtime: &R,
+        runtime: &ClientRuntime,
         head: hyper::http::request::Builder,
         target: &str,
         body: Bytes,
@@ -249,12 +264,12 @@ impl HttpEndpoint {
         }
     }
 
-    async fn connect<R: Runtime>(
+    async fn connect(
         &self,
-        runtime: &R,
+        runtime: &ClientRuntime,
         proxy: Option<&Endpoint>,
         deadline: Instant,
-    ) -> Result<MaybeTls<R::Stream>, HttpError> {
+    ) -> Result<MaybeTls<Socket>, HttpError> {
         let unresolved = || HttpError::Failed("cannot resolve the host name".to_owned());
         let Endpoint { host, port } = proxy.unwrap_or(&self.url.address);
         let addresses = runtime.resolve(host, *port).await.map_err(|_| unresolved())?;
@@ -277,7 +292,7 @@ impl HttpEndpoint {
         if proxy.is_some() {
             proxy::open_tunnel(&mut stream, &self.url.address).await?;
         }
-        tls.connect(runtime, &self.url.address.host, stream).await.map_err(|error| {
+        runtime.start_tls(tls, &self.url.address.host, stream).await.map_err(|error| {
             match error.is_disconnect() {
                 true => HttpError::Failed(error.to_string()),
                 false => HttpError::Tls(error.to_string()),

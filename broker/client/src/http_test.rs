@@ -5,6 +5,7 @@ use crate::http_fixture::{response, serve};
 use crate::mock_runtime::{self, MockRuntime};
 use crate::secured_fixture::{acceptor, authority, lookup};
 use model::time::Duration;
+use runtime::Runtime;
 
 async fn get(rt: &MockRuntime, url: &str, ssl: &[(&str, &str)]) -> Result<Bytes, HttpError> {
     HttpEndpoint::load(rt, url, &lookup(ssl)).await?.get(rt, 10, rt.now() + Duration::from_secs(1)).await
@@ -141,7 +142,9 @@ fn get_follows_a_limited_number_of_redirects_and_a_login_none() {
         assert_eq!(get(&rt, url, &[]).await, Err(HttpError::Failed("more than 20 redirects".to_owned())));
         let (endpoint, login) =
             (HttpEndpoint::load(&rt, url, &lookup(&[])).await.unwrap(), basic_authorization("a:b"));
-        let posted = endpoint.post_form(&rt, &login, "", 10, rt.now() + Duration::from_secs(1)).await;
+        let posted = endpoint
+            .post_form(&rt.to_client_runtime(), &login, "", 10, rt.now() + Duration::from_secs(1))
+            .await;
         assert!(matches!(posted, Err(HttpError::Status { status: 302, .. })), "{posted:?}");
     });
 }

@@ -1,4 +1,4 @@
-//! A Kafka client that is generic over `Runtime`. Brokers, simulator workloads and the command line use it.
+//! A Kafka client that runs on any `Runtime`. Brokers, simulator workloads and the command line use it.
 //!
 //! The lowest layer is [`Connection`], which sends typed requests and reports how each one ended.
 //! Inter-broker traffic uses only this layer. The layers above it are:
@@ -26,6 +26,7 @@ mod connection;
 pub mod consumer;
 mod coordinator;
 mod endpoint;
+mod environment;
 mod error;
 pub mod group;
 pub mod http;
@@ -44,14 +45,19 @@ mod secured_fixture;
 mod security;
 pub mod several;
 pub mod single;
+mod socket;
 pub mod status;
+mod timer;
 
 pub use backoff::Backoff;
 pub use broker_rotation::BrokerRotation;
 pub use cluster::{Cluster, ClusterConfig, Event, Peer};
 pub use connection::{Connection, Pending, RawConnection, attempt_deadline};
 pub use endpoint::{Endpoint, EndpointError};
+pub use environment::{Abort, ClientRuntime, Environment, ToClientRuntime};
 pub use error::{CallError, ConnectError, Ending};
 pub use link::{Link, LinkError, SecuredLinkError};
 pub use metadata::{Freshness, Leader, Metadata, TOPICS_MAX, Topic};
 pub use security::{AuthenticationError, Lookup, OpenError, Security, SecurityConfigError};
+pub use socket::Socket;
+pub use timer::Timer;

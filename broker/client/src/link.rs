@@ -2,12 +2,13 @@
 
 use crate::connection::{Connection, Pending, attempt_deadline};
 use crate::endpoint::Endpoint;
+use crate::environment::{ClientRuntime, ToClientRuntime};
 use crate::error::{CallError, ConnectError};
 use crate::security::{AuthenticationError, OpenError, Security};
+use futures_util::future::BoxFuture;
 use model::time::{Duration, Instant};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ErrorCode, Message, Request};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::{fmt, io};
@@ -16,8 +17,8 @@ use std::{fmt, io};
 const SOFTWARE: &str = "tidemark";
 
 /// An open connection and the API versions that the broker supports.
-pub struct Link<R: Runtime> {
-    connection: Connection<R>,
+pub struct Link {
+    connection: Connection,
     /// The broker's minimum and maximum version, by API key.
     supported_versions: BTreeMap<i16, (i16, i16)>,
     /// The cluster's finalized feature levels when the connection was opened, by name (KIP-584).
@@ -61,14 +62,14 @@ impl From<OpenError> for SecuredLinkError {
     }
 }
 
-impl<R: Runtime> Link<R> {
+impl Link {
     /// Connects and negotiates API versions, or times out at `deadline`.
     pub async fn open(
-        runtime: &R,
+        runtime: &dyn ToClientRuntime,
         endpoint: &Endpoint,
         client_id: &str,
         deadline: Instant,
-    ) -> Result<Link<R>, LinkError> {
+    ) -> Result<Link, LinkError> {
         let opened = Link::open_secured(runtime, endpoint, client_id, &Security::default(), deadline).await;
         opened.map_err(|error| match error {
             SecuredLinkError::Link(error) => error,
@@ -77,52 +78,54 @@ impl<R: Runtime> Link<R> {
     }
 
     /// Like [`Link::open`], with the TLS handshake and the login that `security` asks for.
-    pub async fn open_secured(
-        runtime: &R,
-        endpoint: &Endpoint,
-        client_id: &str,
-        security: &Security,
+    pub fn open_secured<'a>(
+        runtime: &'a dyn ToClientRuntime,
+        endpoint: &'a Endpoint,
+        client_id: &'a str,
+        security: &'a Security,
         deadline: Instant,
-    ) -> Result<Link<R>, SecuredLinkError> {
-        let addresses = tokio::select! {
-            biased;
-            found = runtime.resolve(&endpoint.host, endpoint.port) => {
-                found.map_err(|error| LinkError::Name(error.kind()))?
+    ) -> BoxFuture<'a, Result<Link, SecuredLinkError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let addresses = tokio::select! {
+                biased;
+                found = runtime.resolve(&endpoint.host, endpoint.port) => {
+                    found.map_err(|error| LinkError::Name(error.kind()))?
+                }
+                () = runtime.sleep_until(deadline) => {
+                    return Err(LinkError::Connect(ConnectError::TimedOut).into());
+                }
+            };
+            let mut failed = LinkError::Name(io::ErrorKind::NotFound).into();
+            // The broker may listen on only some addresses of its name, and another one may never respond.
+            for (tried, address) in addresses.iter().enumerate() {
+                let attempt_deadline = attempt_deadline(runtime.now(), deadline, addresses.len() - tried);
+                match Link::open_at(runtime, *address, &endpoint.host, client_id, security, attempt_deadline)
+                    .await
+                {
+                    Ok(link) => return Ok(link),
+                    Err(error @ SecuredLinkError::Rejected(_)) => return Err(error),
+                    Err(error) => failed = error,
+                }
             }
-            () = runtime.sleep_until(deadline) => return Err(LinkError::Connect(ConnectError::TimedOut).into()),
-        };
-        let mut failed = LinkError::Name(io::ErrorKind::NotFound).into();
-        // The broker may listen on only some addresses of its name, and another address may never respond.
-        for (tried, address) in addresses.iter().enumerate() {
-            let attempt_deadline = attempt_deadline(runtime.now(), deadline, addresses.len() - tried);
-            match Link::open_at(runtime, *address, &endpoint.host, client_id, security, attempt_deadline)
-                .await
-            {
-                Ok(link) => return Ok(link),
-                Err(error @ SecuredLinkError::Rejected(_)) => return Err(error),
-                Err(error) => failed = error,
-            }
-        }
-        Err(failed)
+            Err(failed)
+        })
     }
 
     async fn open_at(
-        runtime: &R,
+        runtime: &ClientRuntime,
         address: SocketAddr,
         host: &str,
         client_id: &str,
         security: &Security,
         deadline: Instant,
-    ) -> Result<Link<R>, SecuredLinkError> {
+    ) -> Result<Link, SecuredLinkError> {
         let connection =
             Connection::open_secured(runtime, address, host, client_id, security, deadline).await?;
         Ok(Link::negotiate_versions(connection, deadline).await?)
     }
 
-    async fn negotiate_versions(
-        mut connection: Connection<R>,
-        deadline: Instant,
-    ) -> Result<Link<R>, LinkError> {
+    async fn negotiate_versions(mut connection: Connection, deadline: Instant) -> Result<Link, LinkError> {
         // An older broker rejects an unknown version with a version 0 response, which the newer version
         // cannot decode.
         let newest = ApiVersionsRequest::SCHEMA.versions.max;
@@ -164,7 +167,7 @@ impl<R: Runtime> Link<R> {
     }
 
     /// Sends a request at a version returned by [`Link::version`].
-    pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<R, Q>, CallError> {
+    pub fn post<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<Q>, CallError> {
         self.connection.post(version, request)
     }
 
@@ -177,12 +180,12 @@ impl<R: Runtime> Link<R> {
     /// no common version.
     pub async fn call<Q: Request>(
         &mut self,
-        runtime: &R,
         request: &Q,
         timeout: Duration,
     ) -> Option<Result<Q::Response, CallError>> {
         let version = self.version::<Q>(i16::MAX)?;
-        Some(self.connection.call(version, request, runtime.now() + timeout).await)
+        let deadline = self.connection.runtime.now() + timeout;
+        Some(self.connection.call(version, request, deadline).await)
     }
 }
 

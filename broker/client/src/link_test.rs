@@ -3,6 +3,7 @@
 use super::*;
 use crate::mock_runtime::{self, MockHost, MockRuntime};
 use protocol::ApiKey;
+use runtime::Runtime;
 
 const ADDRESSES: [&str; 3] = ["10.0.0.1:9092", "10.0.0.2:9092", "10.0.0.3:9092"];
 const DEADLINE: Duration = Duration::from_secs(9);

@@ -9,9 +9,10 @@ pub use error::{AuthenticationError, OpenError, SecurityConfigError};
 
 pub(crate) use credentials::random;
 
+use crate::environment::{ClientRuntime, ToClientRuntime};
 use credentials::Credentials;
+use futures_util::future::BoxFuture;
 use model::security::{SaslMechanism, Secret, SecurityProtocol};
-use runtime::Runtime;
 use sasl::{ClientCredentials, JaasConfig};
 use std::fmt;
 use std::sync::Arc;
@@ -34,47 +35,56 @@ pub struct Security {
 impl Security {
     /// Loads `security.protocol`, and the `ssl.*` and `sasl.*` properties that this protocol uses. It accepts
     /// the names of Kafka's Java client and those of librdkafka.
-    pub async fn load<R: Runtime>(runtime: &R, lookup: &Lookup<'_>) -> Result<Security, SecurityConfigError> {
+    pub async fn load(
+        runtime: &dyn ToClientRuntime,
+        lookup: &Lookup<'_>,
+    ) -> Result<Security, SecurityConfigError> {
         Security::load_with_jaas(runtime, lookup, None).await
     }
 
     /// Like [`Security::load`]. `jaas_file` is the section of a JAAS file, which gives the credentials if
     /// `sasl.jaas.config` is not set.
-    pub async fn load_with_jaas<R: Runtime>(
-        runtime: &R,
-        lookup: &Lookup<'_>,
-        jaas_file: Option<&JaasConfig>,
-    ) -> Result<Security, SecurityConfigError> {
-        let protocol = match setting(lookup, "security.protocol") {
-            None => SecurityProtocol::Plaintext,
-            // The value is not shown: after a stray line continuation, it contains the next line.
-            Some(name) => SecurityProtocol::from_name(&name).ok_or_else(|| {
-                let why = "security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
-                SecurityConfigError(why.to_owned())
-            })?,
-        };
-        let mut security = Security::default();
-        if protocol.uses_sasl() {
-            security.credentials = Some(Arc::new(Credentials::load(runtime, lookup, jaas_file).await?));
-        }
-        if protocol.uses_tls() {
-            security.tls = Some(Arc::new(Snapshot::new(load_connector(runtime, lookup).await?)));
-        }
-        security.last_failure = (protocol != SecurityProtocol::Plaintext).then(Arc::default);
-        Ok(security)
+    pub fn load_with_jaas<'a>(
+        runtime: &'a dyn ToClientRuntime,
+        lookup: &'a Lookup<'a>,
+        jaas_file: Option<&'a JaasConfig>,
+    ) -> BoxFuture<'a, Result<Security, SecurityConfigError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let protocol = match setting(lookup, "security.protocol") {
+                None => SecurityProtocol::Plaintext,
+                // The value is not shown: after a stray line continuation, it contains the next line.
+                Some(name) => SecurityProtocol::from_name(&name).ok_or_else(|| {
+                    let why = "security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+                    SecurityConfigError(why.to_owned())
+                })?,
+            };
+            let mut security = Security::default();
+            if protocol.uses_sasl() {
+                security.credentials = Some(Arc::new(Credentials::load(runtime, lookup, jaas_file).await?));
+            }
+            if protocol.uses_tls() {
+                security.tls = Some(Arc::new(Snapshot::new(load_connector(runtime, lookup).await?)));
+            }
+            security.last_failure = (protocol != SecurityProtocol::Plaintext).then(Arc::default);
+            Ok(security)
+        })
     }
 
     /// Loads the `ssl.*` properties again. New connections of all clones use the result, and open ones are
     /// not affected. After an error, or without TLS, nothing has changed.
-    pub async fn reload_tls<R: Runtime>(
-        &self,
-        runtime: &R,
-        lookup: &Lookup<'_>,
-    ) -> Result<(), SecurityConfigError> {
-        if self.tls.is_some() {
-            self.replace_tls(load_connector(runtime, lookup).await?);
-        }
-        Ok(())
+    pub fn reload_tls<'a>(
+        &'a self,
+        runtime: &'a dyn ToClientRuntime,
+        lookup: &'a Lookup<'a>,
+    ) -> BoxFuture<'a, Result<(), SecurityConfigError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            if self.tls.is_some() {
+                self.replace_tls(load_connector(runtime, lookup).await?);
+            }
+            Ok(())
+        })
     }
 
     /// Like [`Security::reload_tls`], with TLS material that the caller has loaded.
@@ -117,11 +127,17 @@ impl Security {
 
     /// The login as the value of an HTTP `Authorization` header. Unlike a SCRAM exchange, it contains the
     /// password.
-    pub async fn http_authorization<R: Runtime>(&self, runtime: &R) -> Result<Option<Secret>, OpenError> {
-        match &self.credentials {
-            Some(credentials) => credentials.http_authorization(runtime).await.map(Some),
-            None => Ok(None),
-        }
+    pub fn http_authorization<'a>(
+        &'a self,
+        runtime: &'a dyn ToClientRuntime,
+    ) -> BoxFuture<'a, Result<Option<Secret>, OpenError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            match &self.credentials {
+                Some(credentials) => credentials.http_authorization(runtime).await.map(Some),
+                None => Ok(None),
+            }
+        })
     }
 
     /// The most recent failed login or certificate check of any connection with these settings.
@@ -146,12 +162,12 @@ impl fmt::Debug for Security {
     }
 }
 
-async fn load_connector<R: Runtime>(
-    runtime: &R,
+async fn load_connector(
+    runtime: &ClientRuntime,
     lookup: &Lookup<'_>,
 ) -> Result<Connector, SecurityConfigError> {
     let settings = TlsSettings::parse(lookup).map_err(|error| SecurityConfigError(error.to_string()))?;
-    Connector::load(runtime, &settings).await.map_err(|error| SecurityConfigError(error.to_string()))
+    runtime.load_tls(&settings).await.map_err(|error| SecurityConfigError(error.to_string()))
 }
 
 /// The value of a property without surrounding white space, unless that leaves nothing.

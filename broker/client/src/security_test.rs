@@ -11,6 +11,7 @@ use crate::secured_fixture::{ADDRESS, MockBroker, alice, load};
 use crate::{ClusterConfig, mock_runtime};
 use model::time::{Duration, Instant};
 use protocol::ErrorCode;
+use runtime::Runtime;
 
 #[test]
 fn invalid_properties_are_named_without_their_secrets() {

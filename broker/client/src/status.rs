@@ -10,8 +10,8 @@ use crate::admin::{
 };
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
+use futures_util::future::BoxFuture;
 use futures_util::future::join3;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic config for the minimum ISR size that `acks=all` requires.
@@ -84,47 +84,49 @@ impl ClusterStatus {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Collects the cluster's status, querying every broker. The client needs Describe on the cluster.
-    pub async fn status(&mut self) -> Result<ClusterStatus, AdminError> {
-        let metadata = self.metadata(Some(Vec::new()), false).await?;
-        // A broker handles the requests of one connection in order, so each query has its own client.
-        let mut for_sizes = self.connect_again().await?;
-        let (quorum, logs, topics_and_groups) =
-            join3(self.quorum(), for_sizes.log_dirs_of(None), self.topics_and_groups()).await;
-        let (logs, (topics, moving_partitions, groups)) = (logs?, topics_and_groups?);
-        let quorum = match quorum {
-            Ok(quorum) => quorum,
-            Err(error) if error.is_denied() => return Err(error),
-            // An older Kafka has no DescribeQuorum and reports the controller in Metadata.
-            Err(AdminError::Failed(CallError::Unspoken)) => {
-                let leader = Some(metadata.controller_id).filter(|id| *id >= 0);
-                QuorumDescription { leader, ..QuorumDescription::default() }
-            }
-            Err(_) => QuorumDescription::default(),
-        };
+    pub fn status(&mut self) -> BoxFuture<'_, Result<ClusterStatus, AdminError>> {
+        Box::pin(async move {
+            let metadata = self.metadata(Some(Vec::new()), false).await?;
+            // A broker handles the requests of one connection in order, so each query has its own client.
+            let mut for_sizes = self.connect_again().await?;
+            let (quorum, logs, topics_and_groups) =
+                join3(self.quorum(), for_sizes.log_dirs_of(None), self.topics_and_groups()).await;
+            let (logs, (topics, moving_partitions, groups)) = (logs?, topics_and_groups?);
+            let quorum = match quorum {
+                Ok(quorum) => quorum,
+                Err(error) if error.is_denied() => return Err(error),
+                // An older Kafka has no DescribeQuorum and reports the controller in Metadata.
+                Err(AdminError::Failed(CallError::Unspoken)) => {
+                    let leader = Some(metadata.controller_id).filter(|id| *id >= 0);
+                    QuorumDescription { leader, ..QuorumDescription::default() }
+                }
+                Err(_) => QuorumDescription::default(),
+            };
 
-        let replicas = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|at| &at.replicas);
-        let ids: BTreeSet<i32> =
-            replicas.copied().chain(metadata.brokers.iter().map(|live| live.node_id)).collect();
-        let brokers = ids.into_iter().map(|id| {
-            let live = metadata.brokers.iter().find(|live| live.node_id == id);
-            let endpoint = live.and_then(|live| Endpoint::from_response(&live.host, live.port));
-            let directories = logs.get(&id).and_then(|logs| logs.as_ref().ok());
-            let bytes = directories.map(|all| all.iter().map(LogDirDescription::stored_bytes).sum());
-            BrokerStatus { id, endpoint, bytes }
-        });
-        let brokers = brokers.collect();
-        Ok(ClusterStatus {
-            cluster_id: metadata.cluster_id,
-            controller: quorum.leader,
-            behind: quorum.lagging_voters(),
-            brokers,
-            min_in_sync: self.min_in_sync(&topics).await,
-            topics,
-            groups,
-            directories: logs,
-            moving_partitions,
+            let replicas = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|at| &at.replicas);
+            let ids: BTreeSet<i32> =
+                replicas.copied().chain(metadata.brokers.iter().map(|live| live.node_id)).collect();
+            let brokers = ids.into_iter().map(|id| {
+                let live = metadata.brokers.iter().find(|live| live.node_id == id);
+                let endpoint = live.and_then(|live| Endpoint::from_response(&live.host, live.port));
+                let directories = logs.get(&id).and_then(|logs| logs.as_ref().ok());
+                let bytes = directories.map(|all| all.iter().map(LogDirDescription::stored_bytes).sum());
+                BrokerStatus { id, endpoint, bytes }
+            });
+            let brokers = brokers.collect();
+            Ok(ClusterStatus {
+                cluster_id: metadata.cluster_id,
+                controller: quorum.leader,
+                behind: quorum.lagging_voters(),
+                brokers,
+                min_in_sync: self.min_in_sync(&topics).await,
+                topics,
+                groups,
+                directories: logs,
+                moving_partitions,
+            })
         })
     }
 

@@ -12,6 +12,7 @@ use protocol::messages::describe_quorum::{
     AnsweredPartitionData, AnsweredTopicData, DescribeQuorumResponse, ReplicaState,
 };
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
+use runtime::Runtime;
 
 const HOST: &str = "10.0.0.1:9092";
 

@@ -50,12 +50,12 @@ impl Context {
     }
 
     /// An admin client, which finds leaders and coordinators itself.
-    pub async fn admin(&self) -> Result<Admin<SessionRuntime>> {
+    pub async fn admin(&self) -> Result<Admin> {
         Ok(Admin::connect(self.session.runtime(), self.session.cluster_config(CLIENT_ID)).await?)
     }
 
     /// Opens a connection to a broker.
-    pub async fn link(&self, broker: i32) -> Result<Link<SessionRuntime>> {
+    pub async fn link(&self, broker: i32) -> Result<Link> {
         let (runtime, endpoint) = (self.session.runtime(), SessionRuntime::broker_endpoint(broker));
         let link =
             Link::open(&runtime, &endpoint, CLIENT_ID, self.session.node().now() + BROKER_TIMEOUT).await;
@@ -102,7 +102,7 @@ impl Context {
         request: &Q,
         timeout: Duration,
     ) -> Result<Q::Response> {
-        match self.link(broker).await?.call(&self.session.runtime(), request, timeout).await {
+        match self.link(broker).await?.call(request, timeout).await {
             Some(Ok(response)) => Ok(response),
             Some(Err(cause @ CallError::Encode(_))) => Err(PageError::bad_request(cause)),
             Some(Err(cause)) => {

@@ -2,7 +2,6 @@
 
 use crate::prelude::*;
 use client::admin::{Admin, AdminError, Moves, PerPartition};
-use http::SessionRuntime;
 use model::time::Duration;
 use protocol::messages::metadata::MetadataResponseTopic;
 
@@ -15,10 +14,8 @@ pub(crate) const FENCED_TIMEOUT: Duration = Duration::from_millis(300);
 /// The time for which a page repeats a request while a leader or a coordinator changes.
 const RETRY_TIMEOUT: Duration = Duration::from_millis(200);
 
-pub(crate) type SessionAdmin = Admin<SessionRuntime>;
-
 /// An admin client that gives up on a broker or a partition early. A change should use [`Context::admin`].
-pub(crate) async fn admin(cx: &Context) -> Result<SessionAdmin> {
+pub(crate) async fn admin(cx: &Context) -> Result<Admin> {
     let mut admin = cx.admin().await?;
     admin.set_broker_connect_timeout(CONNECT_TIMEOUT);
     admin.set_retry_timeout(RETRY_TIMEOUT);

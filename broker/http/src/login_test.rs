@@ -8,7 +8,6 @@ use crate::fixture::{Fixture, MockNode};
 use crate::response;
 use crate::routes::Routes;
 use crate::session::Session;
-use runtime::Runtime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep};
 

@@ -8,7 +8,7 @@ use crate::session_runtime::SessionRuntime;
 use axum::extract::FromRequestParts;
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
-use client::ClusterConfig;
+use client::{ClientRuntime, ClusterConfig};
 use schema::Schema;
 use schema::wire::SchemaKey;
 use std::sync::Arc;
@@ -71,8 +71,8 @@ impl Session {
 
     /// The runtime for the types of `client`, without a `Security`. Each of its connections runs as this
     /// session's principal.
-    pub fn runtime(&self) -> SessionRuntime {
-        SessionRuntime::new(self.node.clone(), self.identity.clone(), self.login.clone())
+    pub fn runtime(&self) -> ClientRuntime {
+        ClientRuntime::new(SessionRuntime::new(self.node.clone(), self.identity.clone(), self.login.clone()))
     }
 
     /// The config for [`Session::runtime`]. Its one bootstrap server is this node.

@@ -115,7 +115,7 @@ pub(super) fn sender<R: Runtime>(
 }
 
 /// Tries the leader's listeners in order. It accepts the request only on its inter-broker listener.
-async fn send<R: Runtime>(links: Vec<NodeClient<R>>, leader: BrokerId, request: EnvelopeRequest) {
+async fn send(links: Vec<NodeClient>, leader: BrokerId, request: EnvelopeRequest) {
     let mut results = Vec::new();
     for mut link in links {
         let deadline = link.deadline(DRAIN_MAX + NETWORK_MAX);

@@ -294,7 +294,7 @@ async fn connect<R: Runtime>(
     settings: &BrokerSettings,
     security: &NodeSecurity,
     other: &Endpoint,
-) -> Option<NodeClient<R>> {
+) -> Option<NodeClient> {
     let (host, port) = (other.host.clone(), other.port);
     let to = NodeEndpoint { name: String::new(), host, port, security_protocol: 0 };
     let client_id = format!("broker-{}-features", settings.node_id);

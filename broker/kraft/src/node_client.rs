@@ -7,14 +7,18 @@
 use super::capabilities::{Capability, NODE_SOFTWARE};
 use super::known_history::{KnownHistory, Mismatch};
 use super::node_security::NodeSecurity;
-use client::{CallError, ConnectError, Connection, Ending, OpenError, Pending, RawConnection, Security};
+use client::{
+    CallError, ClientRuntime, ConnectError, Connection, Ending, OpenError, Pending, RawConnection, Security,
+    ToClientRuntime,
+};
 use controller::NodeEndpoint;
+use futures_util::future::BoxFuture;
 use model::Instant;
 use model::time::Duration;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, ErrorCode, Request};
 use raft::Failure;
-use runtime::{Runtime, Stream};
+use runtime::Stream;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
@@ -26,9 +30,9 @@ use tracing::{debug, warn};
 const API_VERSIONS_VERSION: i16 = 3;
 
 /// A client for one node. At most one `call` is in progress.
-pub struct NodeClient<R: Runtime> {
-    connector: Connector<R>,
-    open: Option<OpenConnection<R>>,
+pub struct NodeClient {
+    connector: Connector,
+    open: Option<OpenConnection>,
     /// This node's history, and the least severe mismatch with it for which the controller is refused.
     history: Option<(Arc<Snapshot<KnownHistory>>, Mismatch)>,
     /// Why the last attempt to connect has refused the controller.
@@ -36,8 +40,8 @@ pub struct NodeClient<R: Runtime> {
 }
 
 /// Opens connections to one node.
-struct Connector<R> {
-    rt: R,
+struct Connector {
+    rt: ClientRuntime,
     to: NodeEndpoint,
     client_id: String,
     node_security: NodeSecurity,
@@ -73,8 +77,8 @@ impl From<OpenError> for ConnectFailure {
     }
 }
 
-struct OpenConnection<R: Runtime> {
-    connection: Connection<R>,
+struct OpenConnection {
+    connection: Connection,
     api_versions: ApiVersionsResponse,
 }
 
@@ -93,14 +97,15 @@ impl From<Failure> for NodeClientError {
     }
 }
 
-impl<R: Runtime> NodeClient<R> {
+impl NodeClient {
     /// Creates a client for a broker's registered endpoint, without connecting.
     pub fn for_broker(
-        rt: R,
+        rt: impl ToClientRuntime,
         node_security: &NodeSecurity,
         to: NodeEndpoint,
         client_id: String,
-    ) -> NodeClient<R> {
+    ) -> NodeClient {
+        let rt = rt.to_client_runtime();
         let ((security, missing_settings), node_security) =
             (node_security.for_broker(&to), node_security.clone());
         let connector =
@@ -110,11 +115,12 @@ impl<R: Runtime> NodeClient<R> {
 
     /// Creates a client for a controller listener, without connecting.
     pub fn for_controller(
-        rt: R,
+        rt: impl ToClientRuntime,
         node_security: &NodeSecurity,
         to: NodeEndpoint,
         client_id: String,
-    ) -> NodeClient<R> {
+    ) -> NodeClient {
+        let rt = rt.to_client_runtime();
         let (security, node_security) = (node_security.for_controller(), node_security.clone());
         let connector = Connector {
             rt,
@@ -129,13 +135,13 @@ impl<R: Runtime> NodeClient<R> {
     }
 
     /// Sets the size of the receive buffer of its connections, in bytes.
-    pub fn with_receive_buffer(mut self, bytes: Option<u32>) -> NodeClient<R> {
+    pub fn with_receive_buffer(mut self, bytes: Option<u32>) -> NodeClient {
         self.connector.receive_buffer = bytes;
         self
     }
 
     /// Sends no request to a controller whose history has this `mismatch` with `own`, or a worse one.
-    pub fn refusing(self, mismatch: Mismatch, own: &Arc<Snapshot<KnownHistory>>) -> NodeClient<R> {
+    pub fn refusing(self, mismatch: Mismatch, own: &Arc<Snapshot<KnownHistory>>) -> NodeClient {
         NodeClient { history: Some((own.clone(), mismatch)), ..self }
     }
 
@@ -144,18 +150,21 @@ impl<R: Runtime> NodeClient<R> {
         self.refusal
     }
 
-    async fn connect(&mut self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
-        // Read first, because more records may be committed after the controller has responded.
-        let own = self.history.as_ref().map(|(own, refused)| (KnownHistory::clone(&own.load()), *refused));
-        self.refusal = None;
-        let open = self.connector.connect(deadline).await?;
-        self.refusal =
-            own.and_then(|(own, refused)| own.mismatch(&open.api_versions).filter(|it| *it >= refused));
-        if self.refusal.is_some() { Err(Failure::Lost) } else { Ok(open) }
+    fn connect(&mut self, deadline: Instant) -> BoxFuture<'_, Result<OpenConnection, Failure>> {
+        Box::pin(async move {
+            // Read first, because more records may be committed after the controller has responded.
+            let own =
+                self.history.as_ref().map(|(own, refused)| (KnownHistory::clone(&own.load()), *refused));
+            self.refusal = None;
+            let open = self.connector.connect(deadline).await?;
+            self.refusal =
+                own.and_then(|(own, refused)| own.mismatch(&open.api_versions).filter(|it| *it >= refused));
+            if self.refusal.is_some() { Err(Failure::Lost) } else { Ok(open) }
+        })
     }
 
     /// Whether the history that this node has learned since it connected is not the controller's.
-    fn is_foreign(&self, open: &OpenConnection<R>) -> bool {
+    fn is_foreign(&self, open: &OpenConnection) -> bool {
         let mismatch = self.history.as_ref().and_then(|(own, _)| own.load().mismatch(&open.api_versions));
         mismatch == Some(Mismatch::Foreign)
     }
@@ -192,7 +201,7 @@ impl<R: Runtime> NodeClient<R> {
         request: &Q,
         deadline: Instant,
     ) -> Result<Q::Response, Failure> {
-        let serves = |open: &OpenConnection<R>| Capability::BrokerEnvelope.is_in(&open.api_versions);
+        let serves = |open: &OpenConnection| Capability::BrokerEnvelope.is_in(&open.api_versions);
         let mut open = self.open.take().filter(serves).ok_or(Failure::Lost)?;
         let response =
             open.connection.call(version, request, deadline).await.map_err(|error| failure(&error))?;
@@ -213,7 +222,7 @@ impl<R: Runtime> NodeClient<R> {
         &mut self,
         versions: RangeInclusive<i16>,
         make: impl FnOnce(i16) -> Option<Q>,
-    ) -> Result<(i16, Pending<R, Q>), NodeClientError> {
+    ) -> Result<(i16, Pending<Q>), NodeClientError> {
         let open = self.open.as_mut().ok_or(NodeClientError::Failed(Failure::Lost))?;
         let version = open.version(Q::KEY, versions).ok_or(NodeClientError::UnsupportedVersion)?;
         let request = make(version).ok_or(NodeClientError::UnsupportedVersion)?;
@@ -222,13 +231,15 @@ impl<R: Runtime> NodeClient<R> {
     }
 
     /// Connects and logs in, for a caller that relays frames.
-    pub async fn into_raw(self, deadline: Instant) -> Result<RawConnection<R>, Failure> {
-        let connector = self.connector;
-        let Connector { rt, to, client_id, security, .. } = &connector;
-        let open = |addr, by| async move {
-            Ok(RawConnection::open(rt, addr, &to.host, client_id, security, by).await?)
-        };
-        connector.connect_with(deadline, open).await
+    pub fn into_raw(self, deadline: Instant) -> BoxFuture<'static, Result<RawConnection, Failure>> {
+        Box::pin(async move {
+            let connector = self.connector;
+            let Connector { rt, to, client_id, security, .. } = &connector;
+            let open = |addr, by| async move {
+                Ok(RawConnection::open(rt, addr, &to.host, client_id, security, by).await?)
+            };
+            connector.connect_with(deadline, open).await
+        })
     }
 
     /// Whether the link is connected to a node that has `capability`.
@@ -270,7 +281,7 @@ impl<R: Runtime> NodeClient<R> {
     }
 }
 
-impl<R: Runtime> Connector<R> {
+impl Connector {
     async fn ping(&self, deadline: &mut Instant) -> Result<(), Failure> {
         let Connector { rt, to, client_id, .. } = self;
         let security = &self.security.without_login();
@@ -301,7 +312,7 @@ impl<R: Runtime> Connector<R> {
         }
     }
 
-    async fn connect(&self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
+    async fn connect(&self, deadline: Instant) -> Result<OpenConnection, Failure> {
         self.connect_with(deadline, |addr, by| self.connect_to(addr, by)).await
     }
 
@@ -361,7 +372,7 @@ impl<R: Runtime> Connector<R> {
         &self,
         addr: SocketAddr,
         deadline: Instant,
-    ) -> Result<OpenConnection<R>, ConnectFailure> {
+    ) -> Result<OpenConnection, ConnectFailure> {
         let Connector { rt, to, client_id, security, .. } = self;
         let stream = Connection::connect(rt, addr, deadline).await.map_err(OpenError::from)?;
         if let Err(error) = stream.set_buffer_sizes(None, self.receive_buffer) {
@@ -372,9 +383,9 @@ impl<R: Runtime> Connector<R> {
     }
 
     async fn request_versions(
-        mut connection: Connection<R>,
+        mut connection: Connection,
         deadline: Instant,
-    ) -> Result<OpenConnection<R>, ConnectFailure> {
+    ) -> Result<OpenConnection, ConnectFailure> {
         let request = ApiVersionsRequest {
             client_software_name: NODE_SOFTWARE.to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -396,7 +407,7 @@ impl<R: Runtime> Connector<R> {
     }
 }
 
-impl<R: Runtime> OpenConnection<R> {
+impl OpenConnection {
     fn version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Option<i16> {
         let api_versions =
             self.api_versions.api_keys.iter().find(|api_versions| api_versions.api_key == api as i16)?;

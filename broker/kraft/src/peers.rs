@@ -141,9 +141,9 @@ impl<R: Runtime> Peers<R> {
 
 struct PeerConnection<R: Runtime> {
     rt: R,
-    link: NodeClient<R>,
+    link: NodeClient,
     /// A second client, which probes the voter while a fetch is overdue.
-    probe_client: NodeClient<R>,
+    probe_client: NodeClient,
     alerts: mpsc::Sender<LivenessAlert>,
     members: QuorumMembers,
     to: ReplicaKey,
@@ -331,11 +331,7 @@ impl<R: Runtime> PeerConnection<R> {
 }
 
 /// Starts probing the voter at `due`, and completes when it refuses connections or is unresponsive.
-async fn wait_until_unresponsive<R: Runtime>(
-    rt: &R,
-    probe_client: &mut NodeClient<R>,
-    due: Instant,
-) -> Failure {
+async fn wait_until_unresponsive<R: Runtime>(rt: &R, probe_client: &mut NodeClient, due: Instant) -> Failure {
     rt.sleep_until(due).await;
     loop {
         match probe_node(rt, probe_client).await {

@@ -246,7 +246,7 @@ fn by_broker(recoveries: &[Recovery]) -> BTreeMap<BrokerId, (Arc<Broker>, Vec<Lo
 }
 
 /// Queries one broker. Returns each valid result with its recovery index.
-async fn ends<R: Runtime>(mut link: NodeClient<R>, queries: Vec<LogEndQuery>) -> Vec<(usize, LogEndResult)> {
+async fn ends(mut link: NodeClient, queries: Vec<LogEndQuery>) -> Vec<(usize, LogEndResult)> {
     let mut ends = Vec::new();
     for queries in queries.chunks(REQUEST_PARTITIONS_MAX) {
         let topics =

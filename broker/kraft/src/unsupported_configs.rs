@@ -12,7 +12,6 @@ use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponse, DescribeConfigsResult,
 };
-use runtime::Runtime;
 use std::collections::BTreeSet;
 
 /// The resources that have a config with which this software cannot run.
@@ -32,7 +31,7 @@ impl UnsupportedConfigs {
     }
 
     /// Removes the resources that no longer have their config according to one controller.
-    pub(super) async fn refresh<R: Runtime>(&mut self, controller: &mut NodeClient<R>, deadline: Instant) {
+    pub(super) async fn refresh(&mut self, controller: &mut NodeClient, deadline: Instant) {
         let request = self.request();
         if let Ok((_, response)) = controller.call(1..=4, deadline, |_| Some(request)).await {
             self.apply(&response);

@@ -57,7 +57,7 @@ fn a_client_is_no_longer_trusted_once_its_ca_has_left_the_truststore() {
         (server("ca.pem"), connector("keystore.location=sec1.pem"), pipe(1 << 16));
     let (_, accepted) = run(async {
         tokio::join!(
-            client.connect_stream("localhost", near, std::future::pending()),
+            client.connect("localhost", near, std::future::pending()),
             before.accept_stream(far, std::future::pending())
         )
     });

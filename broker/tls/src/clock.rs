@@ -8,15 +8,15 @@ use std::time::Duration;
 
 /// A source of milliseconds since the Unix epoch.
 #[derive(Clone)]
-pub(crate) struct Clock(pub Arc<dyn Fn() -> i64 + Send + Sync>);
+pub struct Clock(pub Arc<dyn Fn() -> i64 + Send + Sync>);
 
 impl Clock {
-    pub fn of<R: runtime::Runtime>(rt: &R) -> Clock {
+    pub(crate) fn of<R: runtime::Runtime>(rt: &R) -> Clock {
         let rt = rt.clone();
         Clock(Arc::new(move || rt.wall_ms()))
     }
 
-    pub fn now(&self) -> UnixTime {
+    pub(crate) fn now(&self) -> UnixTime {
         unix_time(self.0() / 1000)
     }
 }

@@ -36,7 +36,8 @@ impl Connector {
         Connector::load_from(rt, Clock::of(rt), settings).await
     }
 
-    pub(crate) async fn load_from(
+    /// Like [`Connector::load`], for a caller that has no whole runtime.
+    pub async fn load_from(
         source: &impl Files,
         clock: Clock,
         settings: &TlsSettings,
@@ -58,20 +59,11 @@ impl Connector {
     }
 
     /// Runs the handshake, and verifies that the server is `host`. The caller must apply a timeout.
+    /// `linger` must complete [`LINGER`](crate::LINGER) after it is first polled.
     ///
     /// In TLS 1.3 the client's handshake ends before the server has verified the client's certificate. A
     /// rejection is then the error of the first read: see [`HandshakeError::of`].
-    pub async fn connect<R: Runtime>(
-        &self,
-        rt: &R,
-        host: &str,
-        stream: R::Stream,
-    ) -> Result<MaybeTls<R::Stream>, HandshakeError> {
-        // Boxed, so that the task of a plain connection does not grow.
-        Box::pin(self.connect_stream(host, stream, handshake::linger(rt))).await
-    }
-
-    pub(crate) async fn connect_stream<S: Stream>(
+    pub async fn connect<S: Stream>(
         &self,
         host: &str,
         stream: S,

@@ -45,7 +45,7 @@ pub fn text(name: &str) -> &'static str {
 pub struct With<'a>(pub &'a [u8]);
 
 impl Files for With<'_> {
-    async fn read(&self, path: &str) -> io::Result<Vec<u8>> {
+    async fn read(&self, path: &str, _: usize) -> io::Result<Vec<u8>> {
         let fixture = FILES.iter().find(|(name, _)| *name == path).map(|(_, bytes)| *bytes);
         let bytes = fixture.or((path == "other").then_some(self.0));
         bytes.map(<[u8]>::to_vec).ok_or(io::ErrorKind::NotFound.into())
@@ -103,7 +103,7 @@ pub fn connect(
         Ok(certificate.map(|certificate| certificate.subject))
     };
     let client = async {
-        let mut stream = connector.connect_stream(host, near, pending()).await.map_err(|e| e.to_string())?;
+        let mut stream = connector.connect(host, near, pending()).await.map_err(|e| e.to_string())?;
         stream.read_u8().await.map_err(|error| HandshakeError::of(&error).expect("a TLS error").to_string())
     };
     match run(async { tokio::join!(server, client) }) {
@@ -117,10 +117,7 @@ pub fn connected(pairs: &str, capacity: usize) -> (MaybeTls<Pipe>, MaybeTls<Pipe
     let (acceptor, connector) = (acceptor("keystore.location=sec1.pem"), connector(pairs));
     let (near, far) = pipe(capacity);
     let (client, server) = run(async {
-        tokio::join!(
-            connector.connect_stream("localhost", near, pending()),
-            acceptor.accept_stream(far, pending())
-        )
+        tokio::join!(connector.connect("localhost", near, pending()), acceptor.accept_stream(far, pending()))
     });
     (client.unwrap(), server.unwrap().0)
 }

@@ -20,7 +20,7 @@ const SERVER_BYTES_MAX: usize = 128 * 1024;
 
 /// How long the peer has to read an alert. Closing a socket with unread input resets the connection, and the
 /// peer may then report the reset instead of the alert.
-const LINGER: Duration = Duration::from_millis(100);
+pub const LINGER: Duration = Duration::from_millis(100);
 
 const HTTP_RESPONSE: &[u8] =
     b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: 38\r\n\

@@ -60,7 +60,7 @@ fn a_server_name_that_ends_in_a_number_is_named_as_the_cause() {
             drop(far);
             bytes
         };
-        let (_, bytes) = tokio::join!(client.connect_stream("kafka.x", near, pending()), read);
+        let (_, bytes) = tokio::join!(client.connect("kafka.x", near, pending()), read);
         hello[..bytes].to_vec()
     });
     let at = hello.windows(7).position(|bytes| bytes == b"kafka.x").unwrap();
@@ -90,7 +90,7 @@ fn a_client_names_a_plaintext_server() {
         let error = run(async {
             far.write_all(response).await.unwrap();
             far.shutdown().await.unwrap();
-            client.connect_stream("localhost", near, pending()).await.err().unwrap()
+            client.connect("localhost", near, pending()).await.err().unwrap()
         });
         assert_contains(error, "not use TLS");
     }

@@ -45,11 +45,12 @@ mod verify;
 
 pub use acceptor::{Acceptor, ClientCertificate, RotationError};
 pub use authority::{Authority, IssueError, Issued};
+pub use clock::Clock;
 pub use connector::Connector;
-pub use handshake::is_tls_record;
+pub use handshake::{LINGER, is_tls_record};
 pub use handshake_error::HandshakeError;
 pub use settings::{ClientAuth, SettingsError, TlsSettings};
-pub use store::LoadError;
+pub use store::{Files, LoadError};
 pub use stream::{MaybeTls, Reader, Writer};
 
 #[cfg(test)]

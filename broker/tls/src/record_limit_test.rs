@@ -22,10 +22,7 @@ fn connected() -> (MaybeTls<Pipe>, MaybeTls<Pipe>) {
     let acceptor = run(Acceptor::load_from(&With(&[]), clock(NOW_MS), &settings)).unwrap();
     let (connector, (near, far)) = (connector(""), pipe(1 << 23));
     let (client, server) = run(async {
-        tokio::join!(
-            connector.connect_stream("localhost", near, pending()),
-            acceptor.accept_stream(far, pending())
-        )
+        tokio::join!(connector.connect("localhost", near, pending()), acceptor.accept_stream(far, pending()))
     });
     (client.unwrap(), server.unwrap().0)
 }

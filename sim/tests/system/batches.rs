@@ -1,7 +1,6 @@
 //! Produce requests on whole brokers: large and recompressed batches, short timeouts, and acks=0.
 
 use super::retention::{FETCH, Fixture, LATEST, PARTITION, PRODUCE, run, topic};
-use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
 use ::runtime::Runtime;
@@ -47,7 +46,7 @@ impl Fixture {
 
     /// Connects to the leader after making it the only ISR member, with fsyncs that take hundreds of
     /// milliseconds.
-    async fn lone_slow_leader(&self) -> Connection<SimRuntime> {
+    async fn lone_slow_leader(&self) -> Connection {
         self.in_sync(3).await;
         self.nodes[1].kill();
         self.nodes[2].kill();

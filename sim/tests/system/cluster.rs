@@ -76,7 +76,7 @@ pub fn boot_client(node: &NodeHandle) -> SimRuntime {
 }
 
 /// Connects to a listener as soon as it is open.
-pub async fn connect(world: &World, client: &SimRuntime, addr: SocketAddr) -> Connection<SimRuntime> {
+pub async fn connect(world: &World, client: &SimRuntime, addr: SocketAddr) -> Connection {
     loop {
         let soon = client.now() + Duration::from_secs(10);
         match Connection::open(client, addr, "test", soon).await {

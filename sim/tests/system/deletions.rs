@@ -39,7 +39,7 @@ struct Fixture {
     addr: SocketAddr,
     client: SimRuntime,
     stream: Stream,
-    connection: Option<Connection<SimRuntime>>,
+    connection: Option<Connection>,
     /// The acknowledged records of each topic, as partition and value.
     acknowledged: BTreeMap<TopicId, BTreeSet<(i32, String)>>,
     /// Topics that are known to be deleted.
@@ -123,7 +123,7 @@ impl Fixture {
         Ok(response)
     }
 
-    async fn connect(&self) -> Connection<SimRuntime> {
+    async fn connect(&self) -> Connection {
         cluster::connect(&self.world, &self.client, self.addr).await
     }
 
@@ -150,7 +150,7 @@ impl Fixture {
     }
 
     /// Sends a record without waiting for the response, so that the next step races with it.
-    async fn send(&mut self, topic: &Topic) -> Result<Pending<SimRuntime, ProduceRequest>, Unknown> {
+    async fn send(&mut self, topic: &Topic) -> Result<Pending<ProduceRequest>, Unknown> {
         let partition = PartitionIndex(self.stream.below(PARTITIONS as u64) as i32);
         let mut batch = BatchBuilder::produced();
         batch.push(model::Timestamp(self.client.wall_ms()), None, Some(topic.id.to_string().as_bytes()));

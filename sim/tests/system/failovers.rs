@@ -102,14 +102,14 @@ impl Fixture {
         );
     }
 
-    pub(super) async fn connect(&self, node: usize) -> Connection<SimRuntime> {
+    pub(super) async fn connect(&self, node: usize) -> Connection {
         cluster::connect(&self.world, &self.client, (self.nodes[node].ip(), 9092).into()).await
     }
 
     /// Creates a topic. The future yields the error code and the response time, in true nanoseconds.
     fn create(
         &self,
-        mut connection: Connection<SimRuntime>,
+        mut connection: Connection,
         name: String,
     ) -> impl Future<Output = (ErrorCode, u64)> + use<> {
         let (world, deadline) = (self.world.clone(), self.client.now() + Duration::from_secs(60));
@@ -135,16 +135,11 @@ impl Fixture {
     }
 
     /// Appends a record to a topic's partition, and waits for all replicas.
-    async fn produce(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> ErrorCode {
+    async fn produce(&self, connection: &mut Connection, topic: &str) -> ErrorCode {
         self.produce_with(-1, connection, topic).await
     }
 
-    async fn produce_with(
-        &self,
-        acks: i16,
-        connection: &mut Connection<SimRuntime>,
-        topic: &str,
-    ) -> ErrorCode {
+    async fn produce_with(&self, acks: i16, connection: &mut Connection, topic: &str) -> ErrorCode {
         let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
         let mut batch = BatchBuilder::new(Offset(0), LeaderEpoch(-1));
         batch.push(Timestamp(1), None, Some(b"x"));
@@ -175,11 +170,7 @@ impl Fixture {
     }
 
     /// The leader of a topic's partition (0 if there is no such topic) and the listed broker IDs.
-    async fn leader_and_brokers(
-        &self,
-        connection: &mut Connection<SimRuntime>,
-        topic: &str,
-    ) -> (usize, Vec<i32>) {
+    async fn leader_and_brokers(&self, connection: &mut Connection, topic: &str) -> (usize, Vec<i32>) {
         let request = single::one_topic(topic);
         let soon = self.client.now() + Duration::from_secs(10);
         let response = connection.call(METADATA, &request, soon).await.unwrap();

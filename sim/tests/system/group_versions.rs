@@ -2,7 +2,6 @@
 
 use super::coordinators::{code, commit, offsets};
 use super::retention::{Fixture, run, topic};
-use crate::runtime::SimRuntime;
 use ::client::Connection;
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -127,10 +126,7 @@ fn rejoining_static_leader_skips_assignment_at_every_version() {
 
 /// Joins a thousand members to `big` and returns their responses. They share a few connections, because the
 /// brokers have few file descriptors.
-async fn join_thousand_members(
-    fixture: &Fixture,
-    connections: &mut [Connection<SimRuntime>],
-) -> Vec<JoinGroupResponse> {
+async fn join_thousand_members(fixture: &Fixture, connections: &mut [Connection]) -> Vec<JoinGroupResponse> {
     let leader = connections[0].call(1, &join("big", ""), fixture.soon()).await.unwrap();
     let mut joins = Vec::new();
     for member in 1..1000 {

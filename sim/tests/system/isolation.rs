@@ -71,7 +71,7 @@ impl Fixture {
     }
 
     /// Bytes of records that a fetch returns within a second.
-    async fn fetched_bytes(&self, connection: &mut Connection<SimRuntime>, request: &FetchRequest) -> usize {
+    async fn fetched_bytes(&self, connection: &mut Connection, request: &FetchRequest) -> usize {
         let response = connection.call(FETCH, request, self.client.now() + SECOND).await.unwrap();
         single::fetched(&response).unwrap().records.len()
     }

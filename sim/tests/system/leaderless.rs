@@ -2,7 +2,7 @@
 //! during an election.
 
 use super::failovers::{DEFAULT_LAYOUT, Fixture, run};
-use crate::{METADATA, SimRuntime};
+use crate::METADATA;
 use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::time::Duration;
@@ -17,7 +17,7 @@ const AT_ONCE: u64 = 100_000_000;
 
 impl Fixture {
     /// Requests metadata for a topic, with automatic creation allowed.
-    async fn request_auto_creation(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> ErrorCode {
+    async fn request_auto_creation(&self, connection: &mut Connection, topic: &str) -> ErrorCode {
         let request = MetadataRequest { allow_auto_topic_creation: true, ..single::one_topic(topic) };
         let soon = self.client.now() + Duration::from_secs(60);
         let response = connection.call(METADATA, &request, soon).await.unwrap();

@@ -1,7 +1,6 @@
 //! Tests a broker's limits on connections, fetch sessions, batches and the data to recover at startup.
 
 use super::retention::{FETCH, Fixture, METADATA, PARTITION, PRODUCE, run, topic};
-use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
 use ::runtime::Runtime;
@@ -22,13 +21,13 @@ fn first_batch() -> FetchRequest {
 
 impl Fixture {
     /// Whether a connection gets a response within a second.
-    async fn is_served(&self, connection: &mut Connection<SimRuntime>) -> bool {
+    async fn is_served(&self, connection: &mut Connection) -> bool {
         let soon = self.client.now() + Duration::from_secs(1);
         connection.call(METADATA, &single::one_topic("t"), soon).await.is_ok()
     }
 
     /// Opens `count` connections to a node and returns those that are served.
-    async fn open_connections(&self, node: usize, count: usize) -> Vec<Connection<SimRuntime>> {
+    async fn open_connections(&self, node: usize, count: usize) -> Vec<Connection> {
         let mut served = Vec::new();
         for _ in 0..count {
             let mut connection = self.connect(node).await;
@@ -116,7 +115,7 @@ fn idle_fetch_session_is_evicted_for_new_one() {
     run(123, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let leader = fixture.leader().await.0;
-        let fetch = async |connection: &mut Connection<SimRuntime>, session_id, session_epoch| {
+        let fetch = async |connection: &mut Connection, session_id, session_epoch| {
             let request = FetchRequest { session_id, session_epoch, ..first_batch() };
             let response = connection.call(FETCH, &request, fixture.soon()).await.unwrap();
             (response.session_id, ErrorCode::from_code(response.error_code))

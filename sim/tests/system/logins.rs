@@ -137,7 +137,7 @@ impl Fixture {
         self.client.now() + Duration::from_secs(60)
     }
 
-    async fn connect(&self, broker: usize, port: u16) -> Connection<SimRuntime> {
+    async fn connect(&self, broker: usize, port: u16) -> Connection {
         let address = SocketAddr::new(self.brokers[broker], port);
         Connection::open(&self.client, address, "test", self.soon()).await.unwrap()
     }
@@ -147,7 +147,7 @@ impl Fixture {
     }
 
     /// A connection whose session ends after 4 s.
-    async fn log_in(&self, broker: usize) -> Connection<SimRuntime> {
+    async fn log_in(&self, broker: usize) -> Connection {
         let mut connection = self.connect(broker, SASL_PORT).await;
         let handshake = sasl_handshake::SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
         connection.call(1, &handshake, self.soon()).await.unwrap();
@@ -157,7 +157,7 @@ impl Fixture {
     }
 
     /// Creates a SCRAM user, and connects as that user.
-    async fn log_in_as_new(&self, user: &str, broker: usize) -> Connection<SimRuntime> {
+    async fn log_in_as_new(&self, user: &str, broker: usize) -> Connection {
         self.alter_users(set_password(user, SCRAM, "pw")).await;
         let mut connection = self.connect(broker, SASL_PORT).await;
         let handshake = sasl_handshake::SaslHandshakeRequest { mechanism: SCRAM.name().to_owned() };
@@ -175,7 +175,7 @@ impl Fixture {
         }
     }
 
-    async fn is_served(&self, connection: &mut Connection<SimRuntime>) -> bool {
+    async fn is_served(&self, connection: &mut Connection) -> bool {
         connection.call(0, &list_groups::ListGroupsRequest::default(), self.soon()).await.is_ok()
     }
 

@@ -99,22 +99,17 @@ impl Fixture {
         self.client.now() + Duration::from_secs(60)
     }
 
-    pub(super) async fn connect(&self) -> Connection<SimRuntime> {
+    pub(super) async fn connect(&self) -> Connection {
         cluster::connect(&self.world, &self.client, self.addr).await
     }
 
-    pub(super) async fn create(
-        &self,
-        connection: &mut Connection<SimRuntime>,
-        name: &str,
-        partitions: i32,
-    ) -> ErrorCode {
+    pub(super) async fn create(&self, connection: &mut Connection, name: &str, partitions: i32) -> ErrorCode {
         let request = single::create_topic(name, partitions, &[], 60_000);
         let response = connection.call(CREATE, &request, self.soon()).await.unwrap();
         ErrorCode::from_code(single::created(&response).unwrap().error_code)
     }
 
-    pub(super) async fn produce(&self, connection: &mut Connection<SimRuntime>, name: &str) -> ErrorCode {
+    pub(super) async fn produce(&self, connection: &mut Connection, name: &str) -> ErrorCode {
         let topic = Topic { name: name.to_string(), id: TopicId(Uuid::ZERO) };
         let mut batch = BatchBuilder::produced();
         batch.push(model::Timestamp(self.client.wall_ms()), None, Some(b"value"));
@@ -292,7 +287,7 @@ fn busy_partitions_do_not_keep_descriptors_from_others() {
     run(1, |fixture| async move {
         let (mut busy, mut other) = (fixture.connect().await, fixture.connect().await);
         assert_eq!(fixture.create(&mut busy, "large", 400).await, ErrorCode::None);
-        let produce = async |connection: &mut Connection<SimRuntime>, indexes: std::ops::Range<i32>| {
+        let produce = async |connection: &mut Connection, indexes: std::ops::Range<i32>| {
             let mut batch = BatchBuilder::produced();
             batch.push(model::Timestamp(fixture.client.wall_ms()), None, Some(b"value"));
             let topic = Topic { name: "large".to_string(), id: TopicId(Uuid::ZERO) };

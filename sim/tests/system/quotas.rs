@@ -2,7 +2,6 @@
 //! enforces.
 
 use super::retention::{Fixture, METADATA, PARTITION, PRODUCE, run, topic};
-use crate::runtime::SimRuntime;
 use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::Timestamp;
@@ -35,7 +34,7 @@ pub(super) async fn limit(fixture: &Fixture, node: usize, quota: &str, per_secon
 /// Creates a topic with ten partitions. Returns the error code and the throttle time.
 async fn create(
     fixture: &Fixture,
-    connection: &mut Connection<SimRuntime>,
+    connection: &mut Connection,
     version: i16,
     name: &str,
 ) -> (ErrorCode, Duration) {

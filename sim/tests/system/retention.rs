@@ -106,7 +106,7 @@ impl Fixture {
         self.connect(node).await.call(version, request, self.soon()).await.unwrap()
     }
 
-    pub(super) async fn connect(&self, node: usize) -> Connection<SimRuntime> {
+    pub(super) async fn connect(&self, node: usize) -> Connection {
         cluster::connect(&self.world, &self.client, (self.nodes[node].ip(), 9092).into()).await
     }
 

@@ -210,7 +210,7 @@ fn status_has_the_corrupt_log_of_a_broker_that_is_fenced_for_a_full_disk() {
         let bootstrap = format!("{}:9092", fixture.nodes[0].ip()).parse().unwrap();
         let config = ::client::ClusterConfig::new(vec![bootstrap], "status");
         let mut admin = Admin::connect(fixture.client.clone(), config).await.unwrap();
-        let live = admin.log_dirs(None).await.unwrap();
+        let live = admin.describe_log_dirs(None).await.unwrap();
         assert!(!live.contains_key(&3), "the broker is not fenced");
         let status = admin.storage_status(&[], live, model::time::Duration::from_secs(1)).await;
         assert!(status.corrupt.contains_key(&(TopicPartition::new("t", 0), 3)), "{status:?}");

@@ -139,7 +139,7 @@ impl Bootstrap {
 
 impl Target {
     /// Connects to one of the bootstrap brokers.
-    pub async fn connect(&self, rt: &TokioRuntime) -> Result<Admin<TokioRuntime>, Exit> {
+    pub async fn connect(&self, rt: &TokioRuntime) -> Result<Admin, Exit> {
         let connecting = Admin::connect_secured(rt.clone(), self.cluster.clone(), self.security.clone());
         let waiting = || format!("waiting for a broker to respond at {}", brokers(&self.cluster));
         with_progress(rt, waiting, connecting).await.map_err(|error| {

@@ -1,12 +1,12 @@
 //! Creates, lists and deletes ACLs.
 
 use super::{Admin, AdminError, check};
+use futures_util::future::BoxFuture;
 use model::security::{AclBinding, AclOperation, PatternType, Permission, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 use protocol::messages::describe_acls::{AclDescription, DescribeAclsRequest};
-use runtime::Runtime;
 
 /// The id that matches every value in a filter.
 const ANY: i8 = 1;
@@ -22,20 +22,25 @@ pub struct AclFilter {
     pub principal: Option<String>,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The ACLs that match a filter, sorted.
-    pub async fn acls(&mut self, filter: &AclFilter) -> Result<Vec<AclBinding>, AdminError> {
-        let (resource_type, name) = filter.resource.clone().unzip();
-        self.matching_acls(DeleteAclsFilter {
-            resource_type_filter: resource_type.map_or(ANY, ResourceType::id),
-            pattern_type_filter: if name.is_some() { MATCH } else { ANY },
-            resource_name_filter: name,
-            principal_filter: filter.principal.clone(),
-            host_filter: None,
-            operation: ANY,
-            permission_type: ANY,
+    pub fn acls<'a>(
+        &'a mut self,
+        filter: &'a AclFilter,
+    ) -> BoxFuture<'a, Result<Vec<AclBinding>, AdminError>> {
+        Box::pin(async move {
+            let (resource_type, name) = filter.resource.clone().unzip();
+            self.matching_acls(DeleteAclsFilter {
+                resource_type_filter: resource_type.map_or(ANY, ResourceType::id),
+                pattern_type_filter: if name.is_some() { MATCH } else { ANY },
+                resource_name_filter: name,
+                principal_filter: filter.principal.clone(),
+                host_filter: None,
+                operation: ANY,
+                permission_type: ANY,
+            })
+            .await
         })
-        .await
     }
 
     /// Like [`Admin::acls`], with all fields of Kafka's filter.
@@ -89,66 +94,81 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Creates ACLs. One that already exists is not an error. After an error, some may have been created.
-    pub async fn create_acls(&mut self, bindings: &[AclBinding]) -> Result<(), AdminError> {
-        let creation = |acl: &AclBinding| AclCreation {
-            resource_type: acl.resource_type.id(),
-            resource_name: acl.resource_name.clone(),
-            resource_pattern_type: acl.pattern_type.id(),
-            principal: acl.principal.clone(),
-            host: acl.host.clone(),
-            operation: acl.operation.id(),
-            permission_type: acl.permission.id(),
-        };
-        let request = CreateAclsRequest { creations: bindings.iter().map(creation).collect() };
-        let mut retries = self.retries();
-        loop {
-            let results = self.call(&request).await?.results;
-            if results.len() != bindings.len() {
-                return Err(AdminError::rejected(ErrorCode::UnknownServerError));
+    pub fn create_acls<'a>(
+        &'a mut self,
+        bindings: &'a [AclBinding],
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let creation = |acl: &AclBinding| AclCreation {
+                resource_type: acl.resource_type.id(),
+                resource_name: acl.resource_name.clone(),
+                resource_pattern_type: acl.pattern_type.id(),
+                principal: acl.principal.clone(),
+                host: acl.host.clone(),
+                operation: acl.operation.id(),
+                permission_type: acl.permission.id(),
+            };
+            let request = CreateAclsRequest { creations: bindings.iter().map(creation).collect() };
+            let mut retries = self.retries();
+            loop {
+                let results = self.call(&request).await?.results;
+                if results.len() != bindings.len() {
+                    return Err(AdminError::rejected(ErrorCode::UnknownServerError));
+                }
+                match results
+                    .into_iter()
+                    .try_for_each(|result| check(result.error_code, result.error_message))
+                {
+                    Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {
+                    }
+                    result => return result,
+                }
             }
-            match results.into_iter().try_for_each(|result| check(result.error_code, result.error_message)) {
-                Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {}
-                result => return result,
-            }
-        }
+        })
     }
 
     /// Deletes exactly these ACLs, and returns those that existed. After a retry, it cannot tell which ones
     /// existed and returns all.
-    pub async fn delete_acls(&mut self, bindings: &[AclBinding]) -> Result<Vec<AclBinding>, AdminError> {
-        let filter = |acl: &AclBinding| DeleteAclsFilter {
-            resource_type_filter: acl.resource_type.id(),
-            resource_name_filter: Some(acl.resource_name.clone()),
-            pattern_type_filter: acl.pattern_type.id(),
-            principal_filter: Some(acl.principal.clone()),
-            host_filter: Some(acl.host.clone()),
-            operation: acl.operation.id(),
-            permission_type: acl.permission.id(),
-        };
-        let request = DeleteAclsRequest { filters: bindings.iter().map(filter).collect() };
-        let mut retries = self.retries();
-        loop {
-            let results = self.call(&request).await?.filter_results;
-            if results.len() != bindings.len() {
-                return Err(AdminError::rejected(ErrorCode::UnknownServerError));
-            }
-            let checked = results.iter().try_for_each(|result| {
-                check(result.error_code, result.error_message.clone())?;
-                result
-                    .matching_acls
-                    .iter()
-                    .try_for_each(|acl| check(acl.error_code, acl.error_message.clone()))
-            });
-            match checked {
-                Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {
-                    continue;
+    pub fn delete_acls<'a>(
+        &'a mut self,
+        bindings: &'a [AclBinding],
+    ) -> BoxFuture<'a, Result<Vec<AclBinding>, AdminError>> {
+        Box::pin(async move {
+            let filter = |acl: &AclBinding| DeleteAclsFilter {
+                resource_type_filter: acl.resource_type.id(),
+                resource_name_filter: Some(acl.resource_name.clone()),
+                pattern_type_filter: acl.pattern_type.id(),
+                principal_filter: Some(acl.principal.clone()),
+                host_filter: Some(acl.host.clone()),
+                operation: acl.operation.id(),
+                permission_type: acl.permission.id(),
+            };
+            let request = DeleteAclsRequest { filters: bindings.iter().map(filter).collect() };
+            let mut retries = self.retries();
+            loop {
+                let results = self.call(&request).await?.filter_results;
+                if results.len() != bindings.len() {
+                    return Err(AdminError::rejected(ErrorCode::UnknownServerError));
                 }
-                checked => checked?,
+                let checked = results.iter().try_for_each(|result| {
+                    check(result.error_code, result.error_message.clone())?;
+                    result
+                        .matching_acls
+                        .iter()
+                        .try_for_each(|acl| check(acl.error_code, acl.error_message.clone()))
+                });
+                match checked {
+                    Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {
+                        continue;
+                    }
+                    checked => checked?,
+                }
+                let deleted = bindings.iter().zip(results);
+                let deleted =
+                    deleted.filter(|(_, result)| retries.count > 0 || !result.matching_acls.is_empty());
+                return Ok(deleted.map(|(acl, _)| acl.clone()).collect());
             }
-            let deleted = bindings.iter().zip(results);
-            let deleted = deleted.filter(|(_, result)| retries.count > 0 || !result.matching_acls.is_empty());
-            return Ok(deleted.map(|(acl, _)| acl.clone()).collect());
-        }
+        })
     }
 }
 

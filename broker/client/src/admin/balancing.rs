@@ -8,10 +8,10 @@ use balancer::{
     Broker, Cluster, Directory, DirectoryState, DiskSize, Goal, Partition, Plan, Presence, Reason, Replica,
     Role, RunningMove, Scope, Settings, State, StoredLog,
 };
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use model::config::{Layers, Overrides};
 use protocol::ErrorCode;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -50,52 +50,57 @@ impl BalanceView {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// It needs Describe and DescribeConfigs on the cluster and on all topics.
-    pub async fn balance_view(&mut self) -> Result<BalanceView, AdminError> {
-        let defaults = overrides(self.describe_configs(&ConfigResource::BrokerDefaults).await?);
-        let directories = self.describe_log_dirs(None).await?;
-        if let Some(denial) =
-            directories.values().find_map(|it| it.as_ref().err().filter(|it| it.is_denied()))
-        {
-            return Err(denial.clone());
-        }
-        let mut fixed = None;
-        for (id, _) in directories.iter().filter(|(_, own)| own.is_ok()) {
-            // A broker of Kafka lacks these configs.
-            let own = overrides(self.describe_configs(&ConfigResource::Broker(*id)).await?);
-            if fixed.insert(own).contains_key(balancer::ENABLE) {
-                break;
+    pub fn balance_view(&mut self) -> BoxFuture<'_, Result<BalanceView, AdminError>> {
+        Box::pin(async move {
+            let defaults = overrides(self.describe_configs(&ConfigResource::BrokerDefaults).await?);
+            let directories = self.describe_log_dirs(None).await?;
+            if let Some(denial) =
+                directories.values().find_map(|it| it.as_ref().err().filter(|it| it.is_denied()))
+            {
+                return Err(denial.clone());
             }
-        }
-        let Some(fixed) = fixed else {
-            return Err(AdminError::Unreachable("no broker has described its log directories".to_owned()));
-        };
-        let (brokers, earlier) = (self.brokers().await?, self.reassignments().await?);
-        let topics = self.topics().await?;
-        let moves = Moves::new(earlier.into_iter().chain(self.reassignments().await?));
-        let names = Vec::from_iter(topics.iter().map(|topic| topic.name.clone()));
-        let configs = self.topic_config_values(&names, &[MIN_ISR, balancer::EXCLUDE]).await?;
+            let mut fixed = None;
+            for (id, _) in directories.iter().filter(|(_, own)| own.is_ok()) {
+                // A broker of Kafka lacks these configs.
+                let own = overrides(self.describe_configs(&ConfigResource::Broker(*id)).await?);
+                if fixed.insert(own).contains_key(balancer::ENABLE) {
+                    break;
+                }
+            }
+            let Some(fixed) = fixed else {
+                return Err(AdminError::Unreachable(
+                    "no broker has described its log directories".to_owned(),
+                ));
+            };
+            let (brokers, earlier) = (self.brokers().await?, self.reassignments().await?);
+            let topics = self.topics().await?;
+            let moves = Moves::new(earlier.into_iter().chain(self.reassignments().await?));
+            let names = Vec::from_iter(topics.iter().map(|topic| topic.name.clone()));
+            let configs = self.topic_config_values(&names, &[MIN_ISR, balancer::EXCLUDE]).await?;
 
-        let (state, none) = (State::of(&defaults), Overrides::new());
-        let layers = Layers { cluster: &defaults, ..Layers::fixed(&fixed, &none) };
-        let partitions = topics.iter().flat_map(|topic| partitions(topic, configs.get(&topic.name), &moves));
-        let brokers = brokers.iter().map(|described| broker(described, &state)).collect();
-        let mut cluster = Cluster::new(brokers, partitions.collect(), Presence::Lost);
-        add_log_dirs(&mut cluster, &directories);
-        let by_id: BTreeMap<_, _> =
-            topics.iter().map(|topic| (topic.id, topic.name.as_str())).collect_by_insert();
-        let running = state.apply_to(&mut cluster, |id| by_id.get(&id).copied());
-        let logs = directories.values().flatten().flatten().flat_map(|directory| &directory.replicas);
-        let mut hidden: BTreeSet<&String> = logs.map(|log| &log.partition.topic).collect_by_insert();
-        hidden.retain(|topic| !configs.contains_key(*topic));
-        Ok(BalanceView {
-            cluster,
-            settings: Settings::resolve(&layers),
-            throttle: Settings::throttle(&layers),
-            state,
-            running,
-            hidden_topics: hidden.len(),
+            let (state, none) = (State::of(&defaults), Overrides::new());
+            let layers = Layers { cluster: &defaults, ..Layers::fixed(&fixed, &none) };
+            let partitions =
+                topics.iter().flat_map(|topic| partitions(topic, configs.get(&topic.name), &moves));
+            let brokers = brokers.iter().map(|described| broker(described, &state)).collect();
+            let mut cluster = Cluster::new(brokers, partitions.collect(), Presence::Lost);
+            add_log_dirs(&mut cluster, &directories);
+            let by_id: BTreeMap<_, _> =
+                topics.iter().map(|topic| (topic.id, topic.name.as_str())).collect_by_insert();
+            let running = state.apply_to(&mut cluster, |id| by_id.get(&id).copied());
+            let logs = directories.values().flatten().flatten().flat_map(|directory| &directory.replicas);
+            let mut hidden: BTreeSet<&String> = logs.map(|log| &log.partition.topic).collect_by_insert();
+            hidden.retain(|topic| !configs.contains_key(*topic));
+            Ok(BalanceView {
+                cluster,
+                settings: Settings::resolve(&layers),
+                throttle: Settings::throttle(&layers),
+                state,
+                running,
+                hidden_topics: hidden.len(),
+            })
         })
     }
 
@@ -155,11 +160,13 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Starts or stops a single run of the balancer.
-    pub async fn set_run_once(&mut self, runs: bool) -> Result<(), AdminError> {
-        let name = balancer::RUN_ONCE.to_owned();
-        let change =
-            if runs { ConfigChange::Set(name, "true".to_owned()) } else { ConfigChange::Delete(name) };
-        self.alter_configs(&ConfigResource::BrokerDefaults, &[change], false).await
+    pub fn set_run_once(&mut self, runs: bool) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async move {
+            let name = balancer::RUN_ONCE.to_owned();
+            let change =
+                if runs { ConfigChange::Set(name, "true".to_owned()) } else { ConfigChange::Delete(name) };
+            self.alter_configs(&ConfigResource::BrokerDefaults, &[change], false).await
+        })
     }
 }
 

@@ -1,9 +1,9 @@
-//! Describes the brokers, their log directories, the controller quorum and the feature levels.
+//! Describes the brokers, the controller quorum and the feature levels.
 
-use super::directories::convert;
-use super::{Admin, AdminError, TopicDescription, TopicPartition, check};
+use super::{Admin, AdminError, TopicPartition, check};
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -15,7 +15,6 @@ use protocol::messages::describe_quorum::{
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// The topic whose leader is the active controller.
@@ -39,19 +38,6 @@ pub struct BrokerDescription {
     pub is_fenced: bool,
 }
 
-/// A log directory of one broker.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogDir {
-    /// The directory's path.
-    pub path: String,
-    /// The size of its file system.
-    pub total_bytes: Option<u64>,
-    /// The free space of its file system.
-    pub usable_bytes: Option<u64>,
-    /// The replicas in the directory, sorted. A moving replica counts in the directory that it leaves.
-    pub replicas: Vec<ReplicaLog>,
-}
-
 /// The log of one replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaLog {
@@ -62,9 +48,6 @@ pub struct ReplicaLog {
     /// The number of offsets by which the log end is below the high watermark.
     pub offset_lag: i64,
 }
-
-/// The log directories of each live broker.
-pub type LogDirsByBroker = BTreeMap<i32, Result<Vec<LogDir>, AdminError>>;
 
 /// The controller quorum, as the active controller sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -121,23 +104,25 @@ pub struct Feature {
     pub finalized_level: i16,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The registered brokers, sorted by ID. A cluster older than Kafka 4.0 does not report fenced brokers.
-    pub async fn brokers(&mut self) -> Result<Vec<BrokerDescription>, AdminError> {
-        let version = self.link.version::<DescribeClusterRequest>(i16::MAX);
-        let include_fenced_brokers = version.is_some_and(|version| version >= 2);
-        let response =
-            self.call(&DescribeClusterRequest { include_fenced_brokers, ..Default::default() }).await?;
-        check(response.error_code, response.error_message)?;
-        let brokers = response.brokers.into_iter().map(|broker| BrokerDescription {
-            id: broker.broker_id,
-            endpoint: Endpoint::from_response(&broker.host, broker.port),
-            rack: broker.rack,
-            is_fenced: broker.is_fenced,
-        });
-        let mut brokers: Vec<BrokerDescription> = brokers.collect();
-        brokers.sort_by_key(|broker| broker.id);
-        Ok(brokers)
+    pub fn brokers(&mut self) -> BoxFuture<'_, Result<Vec<BrokerDescription>, AdminError>> {
+        Box::pin(async move {
+            let version = self.link.version::<DescribeClusterRequest>(i16::MAX);
+            let include_fenced_brokers = version.is_some_and(|version| version >= 2);
+            let response =
+                self.call(&DescribeClusterRequest { include_fenced_brokers, ..Default::default() }).await?;
+            check(response.error_code, response.error_message)?;
+            let brokers = response.brokers.into_iter().map(|broker| BrokerDescription {
+                id: broker.broker_id,
+                endpoint: Endpoint::from_response(&broker.host, broker.port),
+                rack: broker.rack,
+                is_fenced: broker.is_fenced,
+            });
+            let mut brokers: Vec<BrokerDescription> = brokers.collect();
+            brokers.sort_by_key(|broker| broker.id);
+            Ok(brokers)
+        })
     }
 
     /// Removes a broker's registration. Its replicas stay assigned to it.
@@ -161,14 +146,6 @@ impl<R: Runtime> Admin<R> {
         }
     }
 
-    /// The log directories of each live broker, with the replicas of one topic or of all topics.
-    pub async fn log_dirs(
-        &mut self,
-        topic: Option<&TopicDescription>,
-    ) -> Result<LogDirsByBroker, AdminError> {
-        self.describe_log_dirs(topic).await.map(convert)
-    }
-
     pub(super) async fn fenced_endpoints(&mut self) -> BTreeMap<i32, Endpoint> {
         let (fenced, live): (Vec<_>, Vec<_>) =
             self.brokers().await.unwrap_or_default().into_iter().partition(|broker| broker.is_fenced);
@@ -180,13 +157,13 @@ impl<R: Runtime> Admin<R> {
 
     /// Describes the quorum. With no active controller, the broker delays this response and all later ones on
     /// the same connection, so the request uses a separate connection and times out after three seconds.
-    pub fn quorum(&self) -> impl Future<Output = Result<QuorumDescription, AdminError>> + use<R> {
+    pub fn quorum(&self) -> impl Future<Output = Result<QuorumDescription, AdminError>> + use<> {
         let connecting = self.connect_again();
         async move { connecting.await?.into_quorum().await }
     }
 
-    async fn into_quorum(self) -> Result<QuorumDescription, AdminError> {
-        Ok(quorum_description(&self.describe_quorum().await?.0))
+    fn into_quorum(self) -> BoxFuture<'static, Result<QuorumDescription, AdminError>> {
+        Box::pin(async move { Ok(quorum_description(&self.describe_quorum().await?.0)) })
     }
 
     /// The metadata partition, and the voters' listeners.
@@ -203,23 +180,25 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The features that the connected broker supports, sorted by name.
-    pub async fn features(&mut self) -> Result<Vec<Feature>, AdminError> {
-        let response = self.call(&crate::link::api_versions_request()).await?;
-        check(response.error_code, None)?;
-        let finalized: BTreeMap<String, i16> = response
-            .finalized_features
-            .into_iter()
-            .map(|level| (level.name, level.max_version_level))
-            .collect_by_insert();
-        let features = response.supported_features.into_iter().map(|supported| Feature {
-            finalized_level: finalized.get(&supported.name).copied().unwrap_or(0),
-            name: supported.name,
-            min_level: supported.min_version,
-            max_level: supported.max_version,
-        });
-        let mut features: Vec<Feature> = features.collect();
-        features.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(features)
+    pub fn features(&mut self) -> BoxFuture<'_, Result<Vec<Feature>, AdminError>> {
+        Box::pin(async move {
+            let response = self.call(&crate::link::api_versions_request()).await?;
+            check(response.error_code, None)?;
+            let finalized: BTreeMap<String, i16> = response
+                .finalized_features
+                .into_iter()
+                .map(|level| (level.name, level.max_version_level))
+                .collect_by_insert();
+            let features = response.supported_features.into_iter().map(|supported| Feature {
+                finalized_level: finalized.get(&supported.name).copied().unwrap_or(0),
+                name: supported.name,
+                min_level: supported.min_version,
+                max_level: supported.max_version,
+            });
+            let mut features: Vec<Feature> = features.collect();
+            features.sort_by(|a, b| a.name.cmp(&b.name));
+            Ok(features)
+        })
     }
 
     /// Sets a feature's finalized level. `allow_downgrade` allows a lower level if no metadata is lost.

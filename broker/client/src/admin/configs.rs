@@ -2,13 +2,13 @@
 
 use super::routing::KEYS_PER_REQUEST;
 use super::{Admin, AdminError, TOPIC_RESOURCE, check};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::Request;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
-use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -173,39 +173,41 @@ impl ConfigChange {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// All configs of a resource, sorted by name.
-    pub async fn describe_configs(
-        &mut self,
-        resource: &ConfigResource,
-    ) -> Result<Vec<ConfigEntry>, AdminError> {
-        let (resource_type, resource_name) = resource.on_wire();
-        let request = DescribeConfigsRequest {
-            resources: vec![DescribeConfigsResource {
-                resource_type,
-                resource_name,
-                configuration_keys: None,
-            }],
-            include_synonyms: false,
-            include_documentation: true,
-        };
-        let response = match resource.broker() {
-            Some(broker) => self.call_broker(broker, request).await?,
-            None => self.call(&request).await?,
-        };
-        let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
-        check(result.error_code, result.error_message)?;
-        let entries = result.configs.into_iter().map(|config| ConfigEntry {
-            name: config.name,
-            value: config.value,
-            source: ConfigSource::from_wire(config.config_source),
-            is_read_only: config.read_only,
-            is_sensitive: config.is_sensitive,
-            documentation: config.documentation,
-        });
-        let mut entries: Vec<ConfigEntry> = entries.collect();
-        entries.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(entries)
+    pub fn describe_configs<'a>(
+        &'a mut self,
+        resource: &'a ConfigResource,
+    ) -> BoxFuture<'a, Result<Vec<ConfigEntry>, AdminError>> {
+        Box::pin(async move {
+            let (resource_type, resource_name) = resource.on_wire();
+            let request = DescribeConfigsRequest {
+                resources: vec![DescribeConfigsResource {
+                    resource_type,
+                    resource_name,
+                    configuration_keys: None,
+                }],
+                include_synonyms: false,
+                include_documentation: true,
+            };
+            let response = match resource.broker() {
+                Some(broker) => self.call_broker(broker, request).await?,
+                None => self.call(&request).await?,
+            };
+            let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
+            check(result.error_code, result.error_message)?;
+            let entries = result.configs.into_iter().map(|config| ConfigEntry {
+                name: config.name,
+                value: config.value,
+                source: ConfigSource::from_wire(config.config_source),
+                is_read_only: config.read_only,
+                is_sensitive: config.is_sensitive,
+                documentation: config.documentation,
+            });
+            let mut entries: Vec<ConfigEntry> = entries.collect();
+            entries.sort_by(|a, b| a.name.cmp(&b.name));
+            Ok(entries)
+        })
     }
 
     /// The values of a few configs for many topics, by topic and key. A topic that the broker does not
@@ -258,24 +260,27 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Applies all changes to a resource, or none. With `validate_only`, the broker only checks them.
-    pub async fn alter_configs(
-        &mut self,
-        resource: &ConfigResource,
-        changes: &[ConfigChange],
+    pub fn alter_configs<'a>(
+        &'a mut self,
+        resource: &'a ConfigResource,
+        changes: &'a [ConfigChange],
         validate_only: bool,
-    ) -> Result<(), AdminError> {
-        let request =
-            IncrementalAlterConfigsRequest { resources: vec![altered(resource, changes)], validate_only };
-        let Some(broker) = resource.broker() else {
-            return check_altered(self.call_controller(&request, first_error_code).await?.0);
-        };
-        let mut retries = self.retries();
-        loop {
-            match check_altered(self.call_broker(broker, request.clone()).await?) {
-                Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {}
-                result => return result,
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let request =
+                IncrementalAlterConfigsRequest { resources: vec![altered(resource, changes)], validate_only };
+            let Some(broker) = resource.broker() else {
+                return check_altered(self.call_controller(&request, first_error_code).await?.0);
+            };
+            let mut retries = self.retries();
+            loop {
+                match check_altered(self.call_broker(broker, request.clone()).await?) {
+                    Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {
+                    }
+                    result => return result,
+                }
             }
-        }
+        })
     }
 
     /// Changes the configs of many resources in batches, through the connected broker. It stops at the first

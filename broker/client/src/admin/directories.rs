@@ -2,9 +2,10 @@
 
 use super::routing::{KEYS_PER_REQUEST, by_topic};
 use super::{
-    Admin, AdminError, ConfigChange, ConfigResource, CopyProgress, DiskState, LogDir, ReplicaLog,
-    TopicDescription, TopicPartition, check, copy_headroom,
+    Admin, AdminError, ConfigChange, ConfigResource, CopyProgress, DiskState, ReplicaLog, TopicDescription,
+    TopicPartition, check, copy_headroom,
 };
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -14,13 +15,12 @@ use protocol::messages::alter_replica_log_dirs::{
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse,
 };
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// The broker config that limits the moves between its directories.
 const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
-/// A log directory of one broker. It succeeds [`LogDir`].
+/// A log directory of one broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogDirDescription {
     /// The directory's absolute path.
@@ -87,27 +87,6 @@ impl LogDirDescription {
     }
 }
 
-impl From<LogDirDescription> for LogDir {
-    fn from(directory: LogDirDescription) -> LogDir {
-        let LogDirDescription { path, total_bytes, usable_bytes, replicas, .. } = directory;
-        LogDir { path, total_bytes, usable_bytes, replicas }
-    }
-}
-
-impl From<LogDir> for LogDirDescription {
-    fn from(LogDir { path, total_bytes, usable_bytes, replicas }: LogDir) -> LogDirDescription {
-        LogDirDescription { path, total_bytes, usable_bytes, replicas, ..LogDirDescription::default() }
-    }
-}
-
-/// Converts the directories of each broker to another type.
-pub(super) fn convert<A: Into<B>, B>(
-    all: BTreeMap<i32, Result<Vec<A>, AdminError>>,
-) -> BTreeMap<i32, Result<Vec<B>, AdminError>> {
-    let each = |directories: Vec<A>| directories.into_iter().map(A::into).collect();
-    all.into_iter().map(|(broker, directories)| (broker, directories.map(each))).collect_by_insert()
-}
-
 impl DirectoryMove {
     /// The moves of all brokers that have responded, sorted by broker and partition.
     pub fn all(directories: &LogDirDescriptions) -> Vec<DirectoryMove> {
@@ -145,25 +124,27 @@ impl DirectoryMove {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The log directories of each live broker, with the replicas of one topic or of all topics.
-    pub async fn describe_log_dirs(
-        &mut self,
-        topic: Option<&TopicDescription>,
-    ) -> Result<LogDirDescriptions, AdminError> {
-        self.log_dirs_of(topic.map(all_partitions)).await
+    pub fn describe_log_dirs<'a>(
+        &'a mut self,
+        topic: Option<&'a TopicDescription>,
+    ) -> BoxFuture<'a, Result<LogDirDescriptions, AdminError>> {
+        Box::pin(async move { self.log_dirs_of(topic.map(all_partitions)).await })
     }
 
     /// Like [`Admin::describe_log_dirs`], for the fenced brokers. One with a full disk still responds. Each
     /// gets `timeout` for its connection and for its response.
-    pub async fn fenced_log_dirs(
-        &mut self,
-        topic: Option<&TopicDescription>,
+    pub fn fenced_log_dirs<'a>(
+        &'a mut self,
+        topic: Option<&'a TopicDescription>,
         timeout: Duration,
-    ) -> LogDirDescriptions {
-        let endpoints = self.fenced_endpoints().await;
-        let request = DescribeLogDirsRequest { topics: topic.map(all_partitions) };
-        descriptions(self.call_endpoints(endpoints, &request, timeout).await)
+    ) -> BoxFuture<'a, LogDirDescriptions> {
+        Box::pin(async move {
+            let endpoints = self.fenced_endpoints().await;
+            let request = DescribeLogDirsRequest { topics: topic.map(all_partitions) };
+            descriptions(self.call_endpoints(endpoints, &request, timeout).await)
+        })
     }
 
     /// The log directories of some brokers, with all their replicas.

@@ -34,7 +34,7 @@ fn offline_directory_is_neither_full_nor_an_error_of_its_broker() {
 fn future_replica_is_a_move_and_no_second_replica() {
     let moves = |copied| {
         let directories = parsed(vec![result("/a", copied, true), result("/b", 90, false)]);
-        assert_eq!(LogDir::from(directories[0].clone()).replicas, []);
+        assert_eq!(directories[0].replicas, []);
         DirectoryMove::of_broker(1, &directories)
     };
     let expected = DirectoryMove {

@@ -1,11 +1,10 @@
 //! Finds the disks that are full and the replicas whose logs are corrupt or not open, from DescribeLogDirs.
 
-use super::directories::convert;
-use super::{Admin, AdminError, LogDirDescription, LogDirDescriptions, TopicDescription, TopicPartition};
+use super::{Admin, LogDirDescription, LogDirDescriptions, TopicDescription, TopicPartition};
 use balancer::DiskState;
+use futures_util::future::BoxFuture;
 use model::time::Duration;
 use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
-use runtime::Runtime;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,63 +108,68 @@ impl StorageStatus {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Completes the `live` brokers' directories with those of the fenced brokers, which get `fenced_timeout`
     /// to respond, and finds the replicas of `topics` that a live broker has not opened.
-    pub async fn storage_status(
-        &mut self,
-        topics: &[TopicDescription],
-        live: BTreeMap<i32, Result<Vec<impl Into<LogDirDescription>>, AdminError>>,
+    pub fn storage_status<'a>(
+        &'a mut self,
+        topics: &'a [TopicDescription],
+        live: LogDirDescriptions,
         fenced_timeout: Duration,
-    ) -> StorageStatus {
-        let live: LogDirDescriptions = convert(live);
-        let mut not_open = replicas_without_log(topics, &live);
-        if !not_open.is_empty() {
-            // A topic may have been created, moved or deleted between the two requests.
-            self.runtime.sleep_until(self.runtime.now() + OPENING_TIMEOUT).await;
-            if let (Ok(directories), Ok(topics)) = (self.describe_log_dirs(None).await, self.topics().await) {
-                let again = replicas_without_log(&topics, &directories);
-                not_open.retain(|replica| again.contains(replica));
+    ) -> BoxFuture<'a, StorageStatus> {
+        Box::pin(async move {
+            let mut not_open = replicas_without_log(topics, &live);
+            if !not_open.is_empty() {
+                // A topic may have been created, moved or deleted between the two requests.
+                self.runtime.sleep_until(self.runtime.now() + OPENING_TIMEOUT).await;
+                if let (Ok(directories), Ok(topics)) =
+                    (self.describe_log_dirs(None).await, self.topics().await)
+                {
+                    let again = replicas_without_log(&topics, &directories);
+                    not_open.retain(|replica| again.contains(replica));
+                }
             }
-        }
-        let mut status = StorageStatus::default();
-        for (partition, broker) in not_open {
-            status.not_open.entry(partition).or_default().push(broker);
-        }
-        // A broker that does not respond to DescribeLogDirs already has an error in `live`.
-        let brokers = Vec::from_iter(live.iter().filter(|(_, it)| it.is_ok()).map(|(broker, _)| *broker));
-        let requests = brokers.iter().map(|it| (*it, DescribeCorruptLogsRequest::default())).collect();
-        let responses = self.call_brokers(requests).await;
-        let mut responses = Vec::from_iter(brokers.into_iter().zip(responses));
-        status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
-        // A broker that is fenced for a full disk may also lack the space for a repair.
-        if status.directories.values().any(Result::is_ok) {
-            let (mut fenced, request) =
-                (self.fenced_endpoints().await, DescribeCorruptLogsRequest::default());
-            fenced.retain(|broker, _| matches!(status.directories.get(broker), Some(Ok(_))));
-            responses.extend(self.call_endpoints(fenced, &request, fenced_timeout).await);
-        }
-        for (broker, response) in responses {
-            let Ok(response) = response else { continue };
-            if !response.store_failure.is_empty() {
-                status.store_failures.insert(broker, response.store_failure);
+            let mut status = StorageStatus::default();
+            for (partition, broker) in not_open {
+                status.not_open.entry(partition).or_default().push(broker);
             }
-            if !response.registry_failure.is_empty() {
-                status.registry_failure = Some(response.registry_failure);
+            // A broker that does not respond to DescribeLogDirs already has an error in `live`.
+            let brokers = Vec::from_iter(live.iter().filter(|(_, it)| it.is_ok()).map(|(broker, _)| *broker));
+            let requests = brokers.iter().map(|it| (*it, DescribeCorruptLogsRequest::default())).collect();
+            let responses = self.call_brokers(requests).await;
+            let mut responses = Vec::from_iter(brokers.into_iter().zip(responses));
+            status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
+            // A broker that is fenced for a full disk may also lack the space for a repair.
+            if status.directories.values().any(Result::is_ok) {
+                let (mut fenced, request) =
+                    (self.fenced_endpoints().await, DescribeCorruptLogsRequest::default());
+                fenced.retain(|broker, _| matches!(status.directories.get(broker), Some(Ok(_))));
+                responses.extend(self.call_endpoints(fenced, &request, fenced_timeout).await);
             }
-            for log in response.corrupt_logs {
-                let state = match log.obstacle {
-                    obstacle::NO_SPACE => RepairState::NoSpace,
-                    obstacle::NO_COPY => RepairState::NoCopy,
-                    obstacle::NO_ACCESS => RepairState::NoAccess,
-                    obstacle::ONLY_REPLICA => RepairState::OnlyReplica,
-                    _ => RepairState::Running,
-                };
-                status.corrupt.insert((TopicPartition::new(&log.topic, log.partition_index), broker), state);
+            for (broker, response) in responses {
+                let Ok(response) = response else { continue };
+                if !response.store_failure.is_empty() {
+                    status.store_failures.insert(broker, response.store_failure);
+                }
+                if !response.registry_failure.is_empty() {
+                    status.registry_failure = Some(response.registry_failure);
+                }
+                for log in response.corrupt_logs {
+                    let state = match log.obstacle {
+                        obstacle::NO_SPACE => RepairState::NoSpace,
+                        obstacle::NO_COPY => RepairState::NoCopy,
+                        obstacle::NO_ACCESS => RepairState::NoAccess,
+                        obstacle::ONLY_REPLICA => RepairState::OnlyReplica,
+                        _ => RepairState::Running,
+                    };
+                    status
+                        .corrupt
+                        .insert((TopicPartition::new(&log.topic, log.partition_index), broker), state);
+                }
             }
-        }
-        status.directories.extend(live);
-        status
+            status.directories.extend(live);
+            status
+        })
     }
 }
 

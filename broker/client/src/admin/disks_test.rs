@@ -1,7 +1,7 @@
 //! Tests of the search for replicas without an open log.
 
 use super::*;
-use crate::admin::{PartitionDescription, ReplicaLog};
+use crate::admin::{AdminError, PartitionDescription, ReplicaLog};
 
 #[test]
 fn only_a_broker_that_has_responded_can_lack_a_log() {

@@ -8,7 +8,6 @@ use crate::status::ClusterStatus;
 use balancer::{DEFAULT_FACTOR_MAX, Host, Intent, Resizer, State};
 use model::CollectByInsert;
 use model::config::Overrides;
-use runtime::Runtime;
 use std::sync::Arc;
 
 /// A topic with fewer replicas than a new one would get.
@@ -35,7 +34,7 @@ pub struct FactorTooHigh {
     possible: usize,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Compares the topics with the settings of one live broker. It needs DescribeConfigs on the cluster.
     pub async fn short_topics(&mut self, status: &ClusterStatus) -> Result<Vec<ShortTopic>, AdminError> {
         let Some(live) = status.brokers.iter().find(|broker| broker.bytes.is_some()) else {

@@ -6,6 +6,7 @@
 use super::groups::only;
 use super::routing::{Batched, Parsed, by_topic};
 use super::{Admin, AdminError, OffsetRange, OffsetSpec, PerGroup, PerPartition, TopicPartition, check};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::{
@@ -15,7 +16,6 @@ use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic, OffsetDeleteResponse,
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponse};
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The last version of OffsetFetch and OffsetCommit that identifies topics by name.
@@ -58,23 +58,25 @@ pub struct OffsetChange {
     pub range: OffsetRange,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The committed offsets of each group. A group that does not exist has none.
-    pub async fn committed_offsets(
-        &mut self,
-        groups: &[String],
-    ) -> Result<PerGroup<BTreeMap<TopicPartition, i64>>, AdminError> {
-        let build = |groups: &[String]| {
-            let group = |id: &String| OffsetFetchRequestGroup {
-                group_id: id.clone(),
-                topics: None,
-                ..Default::default()
+    pub fn committed_offsets<'a>(
+        &'a mut self,
+        groups: &'a [String],
+    ) -> BoxFuture<'a, Result<PerGroup<BTreeMap<TopicPartition, i64>>, AdminError>> {
+        Box::pin(async move {
+            let build = |groups: &[String]| {
+                let group = |id: &String| OffsetFetchRequestGroup {
+                    group_id: id.clone(),
+                    topics: None,
+                    ..Default::default()
+                };
+                OffsetFetchRequest { groups: groups.iter().map(group).collect(), ..Default::default() }
             };
-            OffsetFetchRequest { groups: groups.iter().map(group).collect(), ..Default::default() }
-        };
-        let call =
-            Batched { newest_version: LAST_VERSION_WITH_NAMES, build: &build, parse: &fetched_offsets };
-        self.call_coordinators(groups, &call).await
+            let call =
+                Batched { newest_version: LAST_VERSION_WITH_NAMES, build: &build, parse: &fetched_offsets };
+            self.call_coordinators(groups, &call).await
+        })
     }
 
     /// The selected partitions, sorted. Fails if one of them does not exist.
@@ -105,14 +107,16 @@ impl<R: Runtime> Admin<R> {
 
     /// Computes the new offsets of a reset. With no selection, it covers each partition for which the group
     /// has committed an offset. It fails if the new offset of any partition cannot be determined.
-    pub async fn plan_offset_reset(
-        &mut self,
-        group: &str,
-        selections: &[TopicSelection],
+    pub fn plan_offset_reset<'a>(
+        &'a mut self,
+        group: &'a str,
+        selections: &'a [TopicSelection],
         target: ResetTarget,
-    ) -> Result<Vec<OffsetChange>, AdminError> {
-        let committed = only(self.committed_offsets(&[group.to_owned()]).await?)?;
-        self.plan_reset_from(committed, selections, target).await
+    ) -> BoxFuture<'a, Result<Vec<OffsetChange>, AdminError>> {
+        Box::pin(async move {
+            let committed = only(self.committed_offsets(&[group.to_owned()]).await?)?;
+            self.plan_reset_from(committed, selections, target).await
+        })
     }
 
     /// Computes the new offsets of a group that has the offsets `committed`.
@@ -160,28 +164,30 @@ impl<R: Runtime> Admin<R> {
 
     /// Commits offsets for a group, which is created if necessary. Fails with NON_EMPTY_GROUP while the group
     /// has members.
-    pub async fn commit_offsets(
-        &mut self,
-        group: &str,
-        offsets: &BTreeMap<TopicPartition, i64>,
-    ) -> Result<PerPartition<()>, AdminError> {
-        let build = |_: &[String]| OffsetCommitRequest {
-            group_id: group.to_owned(),
-            topics: by_topic(
-                offsets.keys(),
-                |at| OffsetCommitRequestPartition {
-                    partition_index: at.partition,
-                    committed_offset: offsets[at],
-                    committed_metadata: Some(String::new()),
-                    ..Default::default()
-                },
-                |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() },
-            ),
-            ..Default::default()
-        };
-        let parse = |response| vec![(group.to_owned(), commit_results(response))];
-        let call = Batched { newest_version: LAST_VERSION_WITH_NAMES, build: &build, parse: &parse };
-        only(self.call_coordinators(&[group.to_owned()], &call).await?)
+    pub fn commit_offsets<'a>(
+        &'a mut self,
+        group: &'a str,
+        offsets: &'a BTreeMap<TopicPartition, i64>,
+    ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
+        Box::pin(async move {
+            let build = |_: &[String]| OffsetCommitRequest {
+                group_id: group.to_owned(),
+                topics: by_topic(
+                    offsets.keys(),
+                    |at| OffsetCommitRequestPartition {
+                        partition_index: at.partition,
+                        committed_offset: offsets[at],
+                        committed_metadata: Some(String::new()),
+                        ..Default::default()
+                    },
+                    |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() },
+                ),
+                ..Default::default()
+            };
+            let parse = |response| vec![(group.to_owned(), commit_results(response))];
+            let call = Batched { newest_version: LAST_VERSION_WITH_NAMES, build: &build, parse: &parse };
+            only(self.call_coordinators(&[group.to_owned()], &call).await?)
+        })
     }
 
     /// Deletes committed offsets. The coordinator rejects the topics to which a member subscribes.

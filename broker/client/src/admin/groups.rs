@@ -3,6 +3,7 @@
 use super::routing::{Batched, Parsed};
 use super::{Admin, AdminError, StreamsMember, Subtopology, TopicPartition, check};
 use crate::error::CallError;
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{
@@ -14,7 +15,6 @@ use protocol::messages::describe_groups::{
 };
 use protocol::messages::list_groups::ListGroupsRequest;
 use records::consumer_protocol::{self, ConsumerProtocolAssignment};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// Kafka's names of the group types.
@@ -125,38 +125,40 @@ pub struct ConsumerMember {
     pub target: Vec<TopicPartition>,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Lists the groups of all live brokers.
-    pub async fn list_groups(&mut self) -> Result<GroupList, AdminError> {
-        let mut list = GroupList::default();
-        for (coordinator, response) in self.call_all_brokers(&ListGroupsRequest::default()).await? {
-            let groups = response.map(|response| {
-                // A coordinator that is loading some partitions may still list the groups of the others.
-                if let Err(error) = check(response.error_code, None) {
-                    list.failed_brokers.insert(coordinator, error);
+    pub fn list_groups(&mut self) -> BoxFuture<'_, Result<GroupList, AdminError>> {
+        Box::pin(async move {
+            let mut list = GroupList::default();
+            for (coordinator, response) in self.call_all_brokers(&ListGroupsRequest::default()).await? {
+                let groups = response.map(|response| {
+                    // A coordinator that is loading some partitions may still list the groups of the others.
+                    if let Err(error) = check(response.error_code, None) {
+                        list.failed_brokers.insert(coordinator, error);
+                    }
+                    response.groups
+                });
+                match groups {
+                    Ok(groups) => list.groups.extend(groups.into_iter().map(|group| GroupListing {
+                        id: group.group_id,
+                        group_type: match group.group_type.as_str() {
+                            "" => CLASSIC.to_owned(),
+                            name => name.to_ascii_lowercase(),
+                        },
+                        protocol_type: group.protocol_type,
+                        state: group.group_state,
+                        coordinator,
+                    })),
+                    Err(error) => drop(list.failed_brokers.insert(coordinator, error)),
                 }
-                response.groups
-            });
-            match groups {
-                Ok(groups) => list.groups.extend(groups.into_iter().map(|group| GroupListing {
-                    id: group.group_id,
-                    group_type: match group.group_type.as_str() {
-                        "" => CLASSIC.to_owned(),
-                        name => name.to_ascii_lowercase(),
-                    },
-                    protocol_type: group.protocol_type,
-                    state: group.group_state,
-                    coordinator,
-                })),
-                Err(error) => drop(list.failed_brokers.insert(coordinator, error)),
             }
-        }
-        list.groups.sort_by(|a, b| a.id.cmp(&b.id));
-        // Two brokers may list a group while its coordinator changes.
-        list.groups.dedup_by(|a, b| a.id == b.id);
-        self.coordinators =
-            list.groups.iter().map(|group| (group.id.clone(), group.coordinator)).collect_by_insert();
-        Ok(list)
+            list.groups.sort_by(|a, b| a.id.cmp(&b.id));
+            // Two brokers may list a group while its coordinator changes.
+            list.groups.dedup_by(|a, b| a.id == b.id);
+            self.coordinators =
+                list.groups.iter().map(|group| (group.id.clone(), group.coordinator)).collect_by_insert();
+            Ok(list)
+        })
     }
 
     /// Describes one group.
@@ -165,44 +167,54 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Describes groups of any type. The error for an unknown ID is GROUP_ID_NOT_FOUND.
-    pub async fn describe_groups(
-        &mut self,
-        groups: &[String],
-    ) -> Result<PerGroup<GroupDescription>, AdminError> {
-        let build =
-            |groups: &[String]| DescribeGroupsRequest { groups: groups.to_vec(), ..Default::default() };
-        let call = Batched { newest_version: i16::MAX, build: &build, parse: &classic_groups };
-        let mut described = self.call_coordinators(groups, &call).await?;
+    pub fn describe_groups<'a>(
+        &'a mut self,
+        groups: &'a [String],
+    ) -> BoxFuture<'a, Result<PerGroup<GroupDescription>, AdminError>> {
+        Box::pin(async move {
+            let build =
+                |groups: &[String]| DescribeGroupsRequest { groups: groups.to_vec(), ..Default::default() };
+            let call = Batched { newest_version: i16::MAX, build: &build, parse: &classic_groups };
+            let mut described = self.call_coordinators(groups, &call).await?;
 
-        let build = |groups: &[String]| ConsumerGroupDescribeRequest {
-            group_ids: groups.to_vec(),
-            ..Default::default()
-        };
-        let call = Batched { newest_version: i16::MAX, build: &build, parse: &consumer_groups };
-        let consumer = self.call_coordinators(&not_found(&described), &call).await?;
-        described.extend(consumer.into_iter().filter(is_supported));
-        let share = self.describe_share_groups(&not_found(&described)).await?;
-        described.extend(share.into_iter().filter(is_supported));
-        let streams = self.describe_streams_groups(&not_found(&described)).await?;
-        described.extend(streams.into_iter().filter(is_supported));
+            let build = |groups: &[String]| ConsumerGroupDescribeRequest {
+                group_ids: groups.to_vec(),
+                ..Default::default()
+            };
+            let call = Batched { newest_version: i16::MAX, build: &build, parse: &consumer_groups };
+            let consumer = self.call_coordinators(&not_found(&described), &call).await?;
+            described.extend(consumer.into_iter().filter(is_supported));
+            let share = self.describe_share_groups(&not_found(&described)).await?;
+            described.extend(share.into_iter().filter(is_supported));
+            let streams = self.describe_streams_groups(&not_found(&described)).await?;
+            described.extend(streams.into_iter().filter(is_supported));
 
-        for group in described.values_mut().flatten() {
-            group.coordinator = self.coordinators.get(&group.id).copied().unwrap_or(-1);
-            group.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
-            group.members.iter_mut().for_each(|member| member.assignment.sort());
-        }
-        Ok(described)
+            for group in described.values_mut().flatten() {
+                group.coordinator = self.coordinators.get(&group.id).copied().unwrap_or(-1);
+                group.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
+                group.members.iter_mut().for_each(|member| member.assignment.sort());
+            }
+            Ok(described)
+        })
     }
 
     /// Deletes groups that have no members, with their offsets.
-    pub async fn delete_groups(&mut self, groups: &[String]) -> Result<PerGroup<()>, AdminError> {
-        let build = |groups: &[String]| DeleteGroupsRequest { groups_names: groups.to_vec() };
-        let parse = |response: DeleteGroupsResponse| {
-            let results = response.results.into_iter();
-            results.map(|group| (group.group_id, check(group.error_code, group.error_message))).collect()
-        };
-        self.call_coordinators(groups, &Batched { newest_version: i16::MAX, build: &build, parse: &parse })
+    pub fn delete_groups<'a>(
+        &'a mut self,
+        groups: &'a [String],
+    ) -> BoxFuture<'a, Result<PerGroup<()>, AdminError>> {
+        Box::pin(async move {
+            let build = |groups: &[String]| DeleteGroupsRequest { groups_names: groups.to_vec() };
+            let parse = |response: DeleteGroupsResponse| {
+                let results = response.results.into_iter();
+                results.map(|group| (group.group_id, check(group.error_code, group.error_message))).collect()
+            };
+            self.call_coordinators(
+                groups,
+                &Batched { newest_version: i16::MAX, build: &build, parse: &parse },
+            )
             .await
+        })
     }
 }
 

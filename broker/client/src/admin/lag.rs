@@ -10,10 +10,10 @@ use super::{
 };
 use crate::single::{self, FetchLimits};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use model::{CollectByInsert, Offset, PartitionIndex, TopicId, Uuid};
 use protocol::ErrorCode;
 use records::batch::{self, BatchHeader};
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of positions whose lag in time one call determines. The others stay unknown.
@@ -130,7 +130,7 @@ enum FirstRecord {
     Unknown,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The lag of each group in records, for the partitions in which it has committed an offset.
     pub async fn group_lags(&mut self, groups: &[String]) -> Result<PerGroup<GroupLag>, AdminError> {
         self.group_lags_in(groups, None).await
@@ -170,15 +170,21 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The lag of one group in records and in time. It includes assigned partitions without an offset.
-    pub async fn group_lag(&mut self, group: &GroupDescription) -> Result<GroupLag, AdminError> {
-        let committed = only(self.committed_offsets(std::slice::from_ref(&group.id)).await?)?;
-        let mut read: BTreeSet<TopicPartition> = committed.keys().cloned().collect_by_insert();
-        read.extend(group.members.iter().flat_map(|member| &member.assignment).cloned());
-        let ends = self.end_offsets(read.clone(), None).await?;
-        let partitions = read.iter().map(|at| partition_lag(at.clone(), committed.get(at).copied(), &ends));
-        let mut lag = GroupLag { partitions: partitions.collect() };
-        self.add_lag_times(&mut [&mut lag]).await?;
-        Ok(lag)
+    pub fn group_lag<'a>(
+        &'a mut self,
+        group: &'a GroupDescription,
+    ) -> BoxFuture<'a, Result<GroupLag, AdminError>> {
+        Box::pin(async move {
+            let committed = only(self.committed_offsets(std::slice::from_ref(&group.id)).await?)?;
+            let mut read: BTreeSet<TopicPartition> = committed.keys().cloned().collect_by_insert();
+            read.extend(group.members.iter().flat_map(|member| &member.assignment).cloned());
+            let ends = self.end_offsets(read.clone(), None).await?;
+            let partitions =
+                read.iter().map(|at| partition_lag(at.clone(), committed.get(at).copied(), &ends));
+            let mut lag = GroupLag { partitions: partitions.collect() };
+            self.add_lag_times(&mut [&mut lag]).await?;
+            Ok(lag)
+        })
     }
 
     /// Fills in [`PartitionLag::lag_ms`] for at most [`LAG_TIMES_MAX`] positions. The client needs Read on

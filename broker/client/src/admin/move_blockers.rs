@@ -3,10 +3,10 @@
 use super::routing::by_topic;
 use super::throttle_lists::ThrottleLists;
 use super::{Admin, AdminError, Assignment, PartitionDescription, Reassignment, TopicPartition};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use model::time::Instant;
 use protocol::messages::describe_log_dirs::DescribableLogDirTopic;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What keeps a reassignment from completing.
@@ -193,26 +193,36 @@ impl MoveSample {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Samples the state of `moves`. It omits the sizes and the throttles that the client may not describe.
-    pub async fn sample_moves(&mut self, moves: &[Reassignment]) -> Result<MoveSample, AdminError> {
-        let mut sample = self.sample(moves.iter().map(|at| &at.partition).collect_by_insert()).await?;
-        let mut topics: Vec<String> = sample.partitions.keys().map(|at| at.topic.clone()).collect();
-        topics.dedup();
-        sample.lists = self.throttle_lists(&topics).await?;
-        let listed = moves.iter().filter(|at| sample.lists.contains_key(&at.partition.topic));
-        let brokers: BTreeSet<i32> = listed.flat_map(|at| &at.replicas).copied().collect_by_insert();
-        for broker in brokers.intersection(&sample.live) {
-            sample.rates.insert(*broker, self.throttle_rates(*broker, false).await.unwrap_or_default());
-        }
-        Ok(sample)
+    pub fn sample_moves<'a>(
+        &'a mut self,
+        moves: &'a [Reassignment],
+    ) -> BoxFuture<'a, Result<MoveSample, AdminError>> {
+        Box::pin(async move {
+            let mut sample = self.sample(moves.iter().map(|at| &at.partition).collect_by_insert()).await?;
+            let mut topics: Vec<String> = sample.partitions.keys().map(|at| at.topic.clone()).collect();
+            topics.dedup();
+            sample.lists = self.throttle_lists(&topics).await?;
+            let listed = moves.iter().filter(|at| sample.lists.contains_key(&at.partition.topic));
+            let brokers: BTreeSet<i32> = listed.flat_map(|at| &at.replicas).copied().collect_by_insert();
+            for broker in brokers.intersection(&sample.live) {
+                sample.rates.insert(*broker, self.throttle_rates(*broker, false).await.unwrap_or_default());
+            }
+            Ok(sample)
+        })
     }
 
     /// The reason why `plan` cannot fit on the brokers' disks, as far as the brokers report their sizes.
-    pub async fn space_shortage(&mut self, plan: &Assignment) -> Result<Option<Blocker>, AdminError> {
-        let running = self.reassignments().await?;
-        let partitions = plan.keys().chain(running.iter().map(|at| &at.partition)).collect_by_insert();
-        Ok(self.sample(partitions).await?.shortage(plan, &running))
+    pub fn space_shortage<'a>(
+        &'a mut self,
+        plan: &'a Assignment,
+    ) -> BoxFuture<'a, Result<Option<Blocker>, AdminError>> {
+        Box::pin(async move {
+            let running = self.reassignments().await?;
+            let partitions = plan.keys().chain(running.iter().map(|at| &at.partition)).collect_by_insert();
+            Ok(self.sample(partitions).await?.shortage(plan, &running))
+        })
     }
 
     async fn sample(&mut self, partitions: BTreeSet<&TopicPartition>) -> Result<MoveSample, AdminError> {

@@ -6,7 +6,6 @@
 use super::{Admin, AdminError, PartitionDescription, Reassignment, TopicDescription, TopicPartition};
 use model::CollectByInsert;
 use model::time::Duration;
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// The timeout for ListPartitionReassignments. Kafka does not respond while it has no active controller.
@@ -51,9 +50,9 @@ impl Moves {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The reassignments in progress, from a separate connection with a short timeout.
-    pub fn moves(&self) -> impl Future<Output = Result<Moves, AdminError>> + use<R> {
+    pub fn moves(&self) -> impl Future<Output = Result<Moves, AdminError>> + use<> {
         let connecting = self.connect_again();
         async move {
             let mut admin = connecting.await?;

@@ -10,6 +10,7 @@ use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingPartitionReassignment, OngoingTopicReassignment,
 };
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
+use runtime::Runtime;
 use sync::Locked;
 
 const HOST: &str = "10.0.0.1:9092";

@@ -2,6 +2,7 @@
 
 use super::routing::{Batched, Parsed, by_topic};
 use super::{Admin, AdminError, TopicDescription, check, description};
+use futures_util::future::BoxFuture;
 use model::{CollectByInsert, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -12,7 +13,6 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 use protocol::messages::metadata::MetadataRequestTopic;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -74,47 +74,62 @@ pub struct OffsetRange {
     pub end: i64,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Describes several topics with one request.
-    pub async fn topics_named(
-        &mut self,
-        names: &[String],
-    ) -> Result<BTreeMap<String, Result<TopicDescription, AdminError>>, AdminError> {
-        let topic = |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };
-        let requested = names.iter().map(topic).collect();
-        let topics = self.metadata(Some(requested), false).await?.topics.into_iter();
-        Ok(topics.filter_map(|topic| Some((topic.name.clone()?, description(topic)))).collect_by_insert())
+    pub fn topics_named<'a>(
+        &'a mut self,
+        names: &'a [String],
+    ) -> BoxFuture<'a, Result<BTreeMap<String, Result<TopicDescription, AdminError>>, AdminError>> {
+        Box::pin(async move {
+            let topic =
+                |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };
+            let requested = names.iter().map(topic).collect();
+            let topics = self.metadata(Some(requested), false).await?.topics.into_iter();
+            Ok(topics.filter_map(|topic| Some((topic.name.clone()?, description(topic)))).collect_by_insert())
+        })
     }
 
     /// Raises a topic's partition count to `total`.
-    pub async fn add_partitions(&mut self, topic: &str, total: i32) -> Result<(), AdminError> {
-        let request = CreatePartitionsRequest {
-            topics: vec![CreatePartitionsTopic { name: topic.to_owned(), count: total, assignments: None }],
-            timeout_ms: self.timeout_ms(),
-            validate_only: false,
-        };
-        let (response, was_repeated) = self
-            .call_controller(&request, |response| {
-                response.results.first().map_or(0, |topic| topic.error_code)
-            })
-            .await?;
-        let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
-        if was_repeated
-            && ErrorCode::from_code(result.error_code) == ErrorCode::InvalidPartitions
-            && usize::try_from(total) == Ok(self.topic(topic).await?.partitions.len())
-        {
-            return Ok(());
-        }
-        check(result.error_code, result.error_message)
+    pub fn add_partitions<'a>(
+        &'a mut self,
+        topic: &'a str,
+        total: i32,
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let request = CreatePartitionsRequest {
+                topics: vec![CreatePartitionsTopic {
+                    name: topic.to_owned(),
+                    count: total,
+                    assignments: None,
+                }],
+                timeout_ms: self.timeout_ms(),
+                validate_only: false,
+            };
+            let (response, was_repeated) = self
+                .call_controller(&request, |response| {
+                    response.results.first().map_or(0, |topic| topic.error_code)
+                })
+                .await?;
+            let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
+            if was_repeated
+                && ErrorCode::from_code(result.error_code) == ErrorCode::InvalidPartitions
+                && usize::try_from(total) == Ok(self.topic(topic).await?.partitions.len())
+            {
+                return Ok(());
+            }
+            check(result.error_code, result.error_message)
+        })
     }
 
     /// Looks up one offset in each partition. The result is `None` if no record matches a search by time.
-    pub async fn list_offsets(
-        &mut self,
-        partitions: &[TopicPartition],
+    pub fn list_offsets<'a>(
+        &'a mut self,
+        partitions: &'a [TopicPartition],
         spec: OffsetSpec,
-    ) -> Result<PerPartition<Option<ListedOffset>>, AdminError> {
-        self.list_offsets_in(partitions.iter().cloned().collect_by_insert(), None, spec).await
+    ) -> BoxFuture<'a, Result<PerPartition<Option<ListedOffset>>, AdminError>> {
+        Box::pin(async move {
+            self.list_offsets_in(partitions.iter().cloned().collect_by_insert(), None, spec).await
+        })
     }
 
     /// Like [`Admin::list_offsets`], with the topics that the caller has just described, sorted by name.
@@ -157,22 +172,24 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The log start offset and the high watermark of each partition.
-    pub async fn offset_ranges(
-        &mut self,
-        partitions: &[TopicPartition],
-    ) -> Result<PerPartition<OffsetRange>, AdminError> {
-        let starts = self.list_offsets(partitions, OffsetSpec::Earliest).await?;
-        let ends = self.list_offsets(partitions, OffsetSpec::Latest).await?;
-        let offset = |listed: Result<Option<ListedOffset>, AdminError>| {
-            listed?.map(|listed| listed.offset).ok_or_else(AdminError::omitted)
-        };
-        // Both maps have the same keys.
-        let ranges = starts.into_iter().zip(ends.into_values()).map(|((partition, start), end)| {
-            let range =
-                offset(start).and_then(|start| Ok(OffsetRange { start, end: offset(end)?.max(start) }));
-            (partition, range)
-        });
-        Ok(ranges.collect_by_insert())
+    pub fn offset_ranges<'a>(
+        &'a mut self,
+        partitions: &'a [TopicPartition],
+    ) -> BoxFuture<'a, Result<PerPartition<OffsetRange>, AdminError>> {
+        Box::pin(async move {
+            let starts = self.list_offsets(partitions, OffsetSpec::Earliest).await?;
+            let ends = self.list_offsets(partitions, OffsetSpec::Latest).await?;
+            let offset = |listed: Result<Option<ListedOffset>, AdminError>| {
+                listed?.map(|listed| listed.offset).ok_or_else(AdminError::omitted)
+            };
+            // Both maps have the same keys.
+            let ranges = starts.into_iter().zip(ends.into_values()).map(|((partition, start), end)| {
+                let range =
+                    offset(start).and_then(|start| Ok(OffsetRange { start, end: offset(end)?.max(start) }));
+                (partition, range)
+            });
+            Ok(ranges.collect_by_insert())
+        })
     }
 
     /// Deletes each partition's records before an offset, or all records for -1. Returns the new log start

@@ -6,6 +6,7 @@
 use super::{Admin, AdminError, open_link};
 use crate::cluster::ClusterConfig;
 use crate::endpoint::Endpoint;
+use crate::environment::ClientRuntime;
 use crate::error::CallError;
 use crate::link::Link;
 use crate::security::Security;
@@ -14,7 +15,6 @@ use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use protocol::Request;
 use protocol::messages::metadata::MetadataResponse;
-use runtime::Runtime;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The time that a broker has to accept a connection, a login and ApiVersions, unless the caller sets
@@ -26,16 +26,16 @@ const FAILURE_MEMORY: Duration = Duration::from_secs(5);
 const IN_FLIGHT_MAX: usize = 16;
 
 /// What the client knows about the cluster's brokers.
-pub(super) struct Peers<R: Runtime> {
+pub(super) struct Peers {
     /// The live brokers in the latest Metadata response.
     endpoints: BTreeMap<i32, Endpoint>,
-    links: BTreeMap<i32, Link<R>>,
+    links: BTreeMap<i32, Link>,
     failures: BTreeMap<i32, (Instant, AdminError)>,
     pub(super) connect_timeout: Duration,
 }
 
-impl<R: Runtime> Peers<R> {
-    pub(super) fn new() -> Peers<R> {
+impl Peers {
+    pub(super) fn new() -> Peers {
         Peers {
             endpoints: BTreeMap::new(),
             links: BTreeMap::new(),
@@ -45,7 +45,7 @@ impl<R: Runtime> Peers<R> {
     }
 
     /// Begins an exchange with a broker, on its connection if that is still open.
-    fn exchange<Q>(&mut self, broker: i32) -> Exchange<R, Q> {
+    fn exchange<Q>(&mut self, broker: i32) -> Exchange<Q> {
         Exchange {
             broker,
             endpoint: self.endpoints.get(&broker).cloned(),
@@ -68,17 +68,17 @@ impl<R: Runtime> Peers<R> {
 }
 
 /// The requests to one broker, each with its position in the caller's list.
-struct Exchange<R: Runtime, Q> {
+struct Exchange<Q> {
     broker: i32,
     endpoint: Option<Endpoint>,
-    link: Option<Link<R>>,
+    link: Option<Link>,
     failure: Option<AdminError>,
     requests: Vec<(usize, Q)>,
 }
 
 /// The settings that all exchanges of one call share.
-struct Settings<'a, R> {
-    runtime: &'a R,
+struct Settings<'a> {
+    runtime: &'a ClientRuntime,
     config: &'a ClusterConfig,
     security: &'a Security,
     connect_timeout: Duration,
@@ -87,7 +87,7 @@ struct Settings<'a, R> {
 
 type Responses<Q> = Vec<(usize, Result<<Q as Request>::Response, AdminError>)>;
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Sets the time that each broker has to accept a connection when a call needs several brokers.
     pub fn set_broker_connect_timeout(&mut self, timeout: Duration) {
         self.peers.connect_timeout = timeout;
@@ -115,7 +115,7 @@ impl<R: Runtime> Admin<R> {
         }
         self.peers.expire_failures(self.runtime.now());
         // Sorted by broker. A map and a sort would be compiled again for each type of request.
-        let mut exchanges: Vec<Exchange<R, Q>> = Vec::new();
+        let mut exchanges: Vec<Exchange<Q>> = Vec::new();
         let mut responses = Vec::with_capacity(requests.len());
         for (broker, request) in requests {
             let at =
@@ -183,9 +183,9 @@ impl<R: Runtime> Admin<R> {
     }
 }
 
-impl<R: Runtime, Q: Request> Exchange<R, Q> {
+impl<Q: Request> Exchange<Q> {
     /// Sends the requests in order. Once the connection has failed, the remaining ones fail with its error.
-    async fn run(&mut self, settings: &Settings<'_, R>) -> Responses<Q> {
+    async fn run(&mut self, settings: &Settings<'_>) -> Responses<Q> {
         if self.failure.is_none() && self.link.is_none() {
             match connect(self.broker, self.endpoint.as_ref(), settings).await {
                 Ok(link) => self.link = Some(link),
@@ -221,11 +221,11 @@ impl<R: Runtime, Q: Request> Exchange<R, Q> {
     }
 }
 
-async fn connect<R: Runtime>(
+async fn connect(
     broker: i32,
     endpoint: Option<&Endpoint>,
-    settings: &Settings<'_, R>,
-) -> Result<Link<R>, AdminError> {
+    settings: &Settings<'_>,
+) -> Result<Link, AdminError> {
     let Settings { runtime, config, security, connect_timeout, .. } = *settings;
     let Some(endpoint) = endpoint else {
         return Err(AdminError::Unreachable(format!("broker {broker} is offline or does not exist")));

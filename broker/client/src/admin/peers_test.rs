@@ -6,6 +6,7 @@ use crate::mock_runtime::{self, MockHost, MockRuntime};
 use protocol::ApiKey;
 use protocol::messages::list_groups::{ListGroupsResponse, ListedGroup};
 use protocol::messages::metadata::MetadataResponseBroker;
+use runtime::Runtime;
 
 const HOSTS: [&str; 4] = ["10.0.0.1:9092", "10.0.0.2:9092", "10.0.0.3:9092", "10.0.0.4:9092"];
 
@@ -60,7 +61,7 @@ fn more_requests_than_fit_in_flight_keep_their_order() {
 
 /// HTTP handlers need futures that can move between threads. This function only has to compile.
 #[expect(dead_code)]
-fn calls_are_send<R: Runtime>(mut admin: Admin<R>, at: Vec<TopicPartition>) -> impl Future + Send {
+fn calls_are_send(mut admin: Admin, at: Vec<TopicPartition>) -> impl Future + Send {
     async move {
         let group = admin.describe_group("g").await?;
         admin.group_lag(&group).await?;

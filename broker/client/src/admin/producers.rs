@@ -9,6 +9,7 @@ use super::routing::{Batched, Parsed, by_topic};
 use super::{
     Admin, AdminError, PerPartition, TopicDescription, TopicPartition, TransactionDescription, check,
 };
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
@@ -17,7 +18,6 @@ use protocol::messages::describe_producers::{
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time since its last write after which the transaction of an unlisted producer counts as hanging: the
@@ -69,13 +69,15 @@ struct Coordinators {
     failure: Option<AdminError>,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The active producers of each partition. The client needs Read on the topics.
-    pub async fn describe_producers(
-        &mut self,
-        partitions: &[TopicPartition],
-    ) -> Result<PerPartition<Vec<ActiveProducer>>, AdminError> {
-        self.describe_producers_in(partitions.iter().cloned().collect_by_insert(), None).await
+    pub fn describe_producers<'a>(
+        &'a mut self,
+        partitions: &'a [TopicPartition],
+    ) -> BoxFuture<'a, Result<PerPartition<Vec<ActiveProducer>>, AdminError>> {
+        Box::pin(async move {
+            self.describe_producers_in(partitions.iter().cloned().collect_by_insert(), None).await
+        })
     }
 
     async fn describe_producers_in(
@@ -95,12 +97,14 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Searches all partitions of `topics`, which are sorted by name, for hanging transactions.
-    pub async fn find_hanging_transactions(
-        &mut self,
-        topics: &[TopicDescription],
-    ) -> Result<HangingSearch, AdminError> {
-        let partitions = topics.iter().flat_map(TopicDescription::topic_partitions).collect_by_insert();
-        self.find_hanging_in(partitions, Some(topics)).await
+    pub fn find_hanging_transactions<'a>(
+        &'a mut self,
+        topics: &'a [TopicDescription],
+    ) -> BoxFuture<'a, Result<HangingSearch, AdminError>> {
+        Box::pin(async move {
+            let partitions = topics.iter().flat_map(TopicDescription::topic_partitions).collect_by_insert();
+            self.find_hanging_in(partitions, Some(topics)).await
+        })
     }
 
     async fn find_hanging_in(
@@ -132,50 +136,55 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The hanging transaction that starts at an offset. Fails with INVALID_TXN_STATE if there is none.
-    pub async fn hanging_transaction(
-        &mut self,
-        partition: &TopicPartition,
+    pub fn hanging_transaction<'a>(
+        &'a mut self,
+        partition: &'a TopicPartition,
         start_offset: i64,
-    ) -> Result<HangingTransaction, AdminError> {
-        let mut search = self.find_hanging_in(BTreeSet::from([partition.clone()]), None).await?;
-        let found = search.hanging.into_iter().find(|hanging| hanging.start_offset == start_offset);
-        found.ok_or_else(|| match search.unchecked.pop_first() {
-            Some((_, error)) => error.about(partition),
-            None => {
-                let words = format!("{partition} has no hanging transaction that starts at {start_offset}");
-                AdminError::Refused { code: ErrorCode::InvalidTxnState, words: Some(words) }
-            }
+    ) -> BoxFuture<'a, Result<HangingTransaction, AdminError>> {
+        Box::pin(async move {
+            let mut search = self.find_hanging_in(BTreeSet::from([partition.clone()]), None).await?;
+            let found = search.hanging.into_iter().find(|hanging| hanging.start_offset == start_offset);
+            found.ok_or_else(|| match search.unchecked.pop_first() {
+                Some((_, error)) => error.about(partition),
+                None => {
+                    let words =
+                        format!("{partition} has no hanging transaction that starts at {start_offset}");
+                    AdminError::Refused { code: ErrorCode::InvalidTxnState, words: Some(words) }
+                }
+            })
         })
     }
 
     /// Writes an abort marker for a hanging transaction. The client needs Alter on the cluster.
-    pub async fn abort_hanging_transaction(
-        &mut self,
-        hanging: &HangingTransaction,
-    ) -> Result<(), AdminError> {
-        let HangingTransaction { partition, producer, .. } = hanging;
-        let topic = WritableTxnMarkerTopic {
-            name: partition.topic.clone(),
-            partition_indexes: vec![partition.partition],
-        };
-        let marker = WritableTxnMarker {
-            producer_id: producer.id,
-            producer_epoch: producer.epoch,
-            transaction_result: false,
-            topics: vec![topic],
-            // The leader accepts this epoch, and it does not fence the producer's coordinator.
-            coordinator_epoch: producer.coordinator_epoch.max(0),
-            ..Default::default()
-        };
-        let build = |_: &[TopicPartition]| WriteTxnMarkersRequest { markers: vec![marker.clone()] };
-        let parse = |response: WriteTxnMarkersResponse| {
-            let topics = response.markers.into_iter().flat_map(|marker| marker.topics);
-            let results = topics.flat_map(|topic| topic.partitions);
-            results.map(|result| (partition.clone(), check(result.error_code, None))).collect()
-        };
-        let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse };
-        let mut results = self.call_leaders(BTreeSet::from([partition.clone()]), None, &call).await?;
-        results.pop_first().ok_or_else(AdminError::omitted)?.1
+    pub fn abort_hanging_transaction<'a>(
+        &'a mut self,
+        hanging: &'a HangingTransaction,
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let HangingTransaction { partition, producer, .. } = hanging;
+            let topic = WritableTxnMarkerTopic {
+                name: partition.topic.clone(),
+                partition_indexes: vec![partition.partition],
+            };
+            let marker = WritableTxnMarker {
+                producer_id: producer.id,
+                producer_epoch: producer.epoch,
+                transaction_result: false,
+                topics: vec![topic],
+                // The leader accepts this epoch, and it does not fence the producer's coordinator.
+                coordinator_epoch: producer.coordinator_epoch.max(0),
+                ..Default::default()
+            };
+            let build = |_: &[TopicPartition]| WriteTxnMarkersRequest { markers: vec![marker.clone()] };
+            let parse = |response: WriteTxnMarkersResponse| {
+                let topics = response.markers.into_iter().flat_map(|marker| marker.topics);
+                let results = topics.flat_map(|topic| topic.partitions);
+                results.map(|result| (partition.clone(), check(result.error_code, None))).collect()
+            };
+            let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse };
+            let mut results = self.call_leaders(BTreeSet::from([partition.clone()]), None, &call).await?;
+            results.pop_first().ok_or_else(AdminError::omitted)?.1
+        })
     }
 }
 

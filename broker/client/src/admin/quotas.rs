@@ -1,6 +1,7 @@
 //! Lists, sets and removes client quotas (KIP-546).
 
 use super::{Admin, AdminError, check};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use model::text::show_padding;
 use protocol::ErrorCode;
@@ -8,7 +9,6 @@ use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, EntityData, OpData, RequestedEntryData,
 };
 use protocol::messages::describe_client_quotas::{DescribeClientQuotasRequest, EntryData};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -91,46 +91,51 @@ impl fmt::Display for QuotaEntity {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// All quotas, sorted by entity.
-    pub async fn quotas(&mut self) -> Result<Vec<Quota>, AdminError> {
-        let response = self.call(&DescribeClientQuotasRequest::default()).await?;
-        check(response.error_code, response.error_message)?;
-        let entries = response.entries.unwrap_or_default();
-        let mut quotas = entries.into_iter().map(quota).collect::<Result<Vec<_>, _>>()?;
-        quotas.sort_by(|a, b| a.entity.cmp(&b.entity));
-        Ok(quotas)
+    pub fn quotas(&mut self) -> BoxFuture<'_, Result<Vec<Quota>, AdminError>> {
+        Box::pin(async move {
+            let response = self.call(&DescribeClientQuotasRequest::default()).await?;
+            check(response.error_code, response.error_message)?;
+            let entries = response.entries.unwrap_or_default();
+            let mut quotas = entries.into_iter().map(quota).collect::<Result<Vec<_>, _>>()?;
+            quotas.sort_by(|a, b| a.entity.cmp(&b.entity));
+            Ok(quotas)
+        })
     }
 
     /// Sets quotas of one entity, and removes those whose value is `None`. Other quotas stay as they are.
-    pub async fn alter_quotas(
-        &mut self,
-        entity: &QuotaEntity,
-        changes: &[(String, Option<f64>)],
-    ) -> Result<(), AdminError> {
-        let part = |(entity_type, name): (&str, &QuotaName)| EntityData {
-            entity_type: entity_type.to_owned(),
-            entity_name: name.name().map(str::to_owned),
-        };
-        let op = |(key, value): &(String, Option<f64>)| OpData {
-            key: key.clone(),
-            value: value.unwrap_or_default(),
-            remove: value.is_none(),
-        };
-        let entry = RequestedEntryData {
-            entity: entity.parts().map(part).collect(),
-            ops: changes.iter().map(op).collect(),
-        };
-        let request = AlterClientQuotasRequest { entries: vec![entry], validate_only: false };
-        let mut retries = self.retries();
-        loop {
-            let result = self.call(&request).await?.entries.into_iter().next();
-            let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
-            match check(result.error_code, result.error_message) {
-                Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {}
-                result => return result,
+    pub fn alter_quotas<'a>(
+        &'a mut self,
+        entity: &'a QuotaEntity,
+        changes: &'a [(String, Option<f64>)],
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let part = |(entity_type, name): (&str, &QuotaName)| EntityData {
+                entity_type: entity_type.to_owned(),
+                entity_name: name.name().map(str::to_owned),
+            };
+            let op = |(key, value): &(String, Option<f64>)| OpData {
+                key: key.clone(),
+                value: value.unwrap_or_default(),
+                remove: value.is_none(),
+            };
+            let entry = RequestedEntryData {
+                entity: entity.parts().map(part).collect(),
+                ops: changes.iter().map(op).collect(),
+            };
+            let request = AlterClientQuotasRequest { entries: vec![entry], validate_only: false };
+            let mut retries = self.retries();
+            loop {
+                let result = self.call(&request).await?.entries.into_iter().next();
+                let result = result.ok_or(AdminError::rejected(ErrorCode::UnknownServerError))?;
+                match check(result.error_code, result.error_message) {
+                    Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {
+                    }
+                    result => return result,
+                }
             }
-        }
+        })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::routing::{KEYS_PER_REQUEST, by_topic};
 use super::{Admin, AdminError, Assignment, PerPartition, TopicPartition, check};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
@@ -10,7 +11,6 @@ use protocol::messages::alter_partition_reassignments::{
 use protocol::messages::describe_log_dirs::DescribableLogDirTopic;
 use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A reassignment in progress.
@@ -56,76 +56,87 @@ pub enum Election {
     Unclean,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// The reassignments in progress, sorted by partition.
-    pub async fn reassignments(&mut self) -> Result<Vec<Reassignment>, AdminError> {
-        let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
-        let (response, _) = self.call_controller(&request, |response| response.error_code).await?;
-        check(response.error_code, response.error_message)?;
-        let mut reassignments = Vec::new();
-        for topic in response.topics {
-            reassignments.extend(topic.partitions.into_iter().map(|at| Reassignment {
-                partition: TopicPartition::new(&topic.name, at.partition_index),
-                replicas: at.replicas,
-                adding: at.adding_replicas,
-                removing: at.removing_replicas,
-            }));
-        }
-        reassignments.sort_by(|a, b| a.partition.cmp(&b.partition));
-        Ok(reassignments)
+    pub fn reassignments(&mut self) -> BoxFuture<'_, Result<Vec<Reassignment>, AdminError>> {
+        Box::pin(async move {
+            let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
+            let (response, _) = self.call_controller(&request, |response| response.error_code).await?;
+            check(response.error_code, response.error_message)?;
+            let mut reassignments = Vec::new();
+            for topic in response.topics {
+                reassignments.extend(topic.partitions.into_iter().map(|at| Reassignment {
+                    partition: TopicPartition::new(&topic.name, at.partition_index),
+                    replicas: at.replicas,
+                    adding: at.adding_replicas,
+                    removing: at.removing_replicas,
+                }));
+            }
+            reassignments.sort_by(|a, b| a.partition.cmp(&b.partition));
+            Ok(reassignments)
+        })
     }
 
     /// The progress of each reassignment, in the same order. A broker that does not respond counts as empty.
-    pub async fn reassignment_progress(
-        &mut self,
-        reassignments: &[Reassignment],
-    ) -> Result<Vec<CopyProgress>, AdminError> {
-        if reassignments.is_empty() {
-            return Ok(Vec::new());
-        }
-        let partitions: BTreeSet<&TopicPartition> =
-            reassignments.iter().map(|at| &at.partition).collect_by_insert();
-        let topics = by_topic(
-            partitions,
-            |at| at.partition,
-            |topic, partitions| DescribableLogDirTopic { topic, partitions },
-        );
-        let log_dirs = self.log_dirs_of(Some(topics)).await?;
-        let mut sizes = BTreeMap::new();
-        for (broker, directories) in &log_dirs {
-            for log in directories.iter().flatten().flat_map(|directory| &directory.replicas) {
-                sizes.insert((&log.partition, *broker), log.bytes);
+    pub fn reassignment_progress<'a>(
+        &'a mut self,
+        reassignments: &'a [Reassignment],
+    ) -> BoxFuture<'a, Result<Vec<CopyProgress>, AdminError>> {
+        Box::pin(async move {
+            if reassignments.is_empty() {
+                return Ok(Vec::new());
             }
-        }
-        let progress = reassignments.iter().map(|at| {
-            let size = |broker: &i32| sizes.get(&(&at.partition, *broker)).copied().unwrap_or(0);
-            let full = at.original().iter().map(size).max().unwrap_or(0);
-            CopyProgress {
-                copied_bytes: at.adding.iter().map(|broker| size(broker).min(full)).sum(),
-                total_bytes: full * at.adding.len() as u64,
+            let partitions: BTreeSet<&TopicPartition> =
+                reassignments.iter().map(|at| &at.partition).collect_by_insert();
+            let topics = by_topic(
+                partitions,
+                |at| at.partition,
+                |topic, partitions| DescribableLogDirTopic { topic, partitions },
+            );
+            let log_dirs = self.log_dirs_of(Some(topics)).await?;
+            let mut sizes = BTreeMap::new();
+            for (broker, directories) in &log_dirs {
+                for log in directories.iter().flatten().flat_map(|directory| &directory.replicas) {
+                    sizes.insert((&log.partition, *broker), log.bytes);
+                }
             }
-        });
-        Ok(progress.collect())
+            let progress = reassignments.iter().map(|at| {
+                let size = |broker: &i32| sizes.get(&(&at.partition, *broker)).copied().unwrap_or(0);
+                let full = at.original().iter().map(size).max().unwrap_or(0);
+                CopyProgress {
+                    copied_bytes: at.adding.iter().map(|broker| size(broker).min(full)).sum(),
+                    total_bytes: full * at.adding.len() as u64,
+                }
+            });
+            Ok(progress.collect())
+        })
     }
 
     /// Starts to move partitions to the given replicas. It replaces their reassignments in progress.
-    pub async fn reassign(&mut self, plan: &Assignment) -> Result<PerPartition<()>, AdminError> {
-        let partitions: Vec<TopicPartition> = plan.keys().cloned().collect();
-        self.alter_reassignments(&partitions, plan).await
+    pub fn reassign<'a>(
+        &'a mut self,
+        plan: &'a Assignment,
+    ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
+        Box::pin(async move {
+            let partitions: Vec<TopicPartition> = plan.keys().cloned().collect();
+            self.alter_reassignments(&partitions, plan).await
+        })
     }
 
     /// Returns partitions to the replicas that they had before their reassignments. The result omits those
     /// whose reassignments have ended since the caller listed them.
-    pub async fn cancel_reassignments(
-        &mut self,
-        partitions: &[TopicPartition],
-    ) -> Result<PerPartition<()>, AdminError> {
-        let has_ended = |error: &AdminError| {
-            error.code() == Some(ErrorCode::NoReassignmentInProgress) || error.is_unknown_topic()
-        };
-        let mut results = self.alter_reassignments(&sorted(partitions), &Assignment::new()).await?;
-        results.retain(|_, result| !result.as_ref().is_err_and(has_ended));
-        Ok(results)
+    pub fn cancel_reassignments<'a>(
+        &'a mut self,
+        partitions: &'a [TopicPartition],
+    ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
+        Box::pin(async move {
+            let has_ended = |error: &AdminError| {
+                error.code() == Some(ErrorCode::NoReassignmentInProgress) || error.is_unknown_topic()
+            };
+            let mut results = self.alter_reassignments(&sorted(partitions), &Assignment::new()).await?;
+            results.retain(|_, result| !result.as_ref().is_err_and(has_ended));
+            Ok(results)
+        })
     }
 
     /// Cancels the reassignment of each partition that is not in `plan`, and starts the others.

@@ -4,11 +4,12 @@
 //! in batches, and repeats that for the keys whose broker has changed meanwhile.
 
 use super::{Admin, AdminError, PerGroup, PerPartition, TopicDescription, TopicPartition, check};
+use crate::environment::ClientRuntime;
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::{ErrorCode, Request};
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of keys in one request. Longer lists are split, so that no request keeps a broker busy
@@ -29,7 +30,7 @@ pub(super) struct Batched<'a, K, Q: Request, T> {
     pub parse: &'a (dyn Fn(Q::Response) -> Parsed<K, T> + Sync),
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Sets the time for which a call waits while a leader or a coordinator changes. A partition that has no
     /// leader fails at once.
     pub fn set_retry_timeout(&mut self, timeout: Duration) {
@@ -67,33 +68,35 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Finds the leader of each partition. `known` is sorted by name.
-    pub(super) async fn leaders(
-        &mut self,
+    pub(super) fn leaders<'a>(
+        &'a mut self,
         partitions: BTreeSet<TopicPartition>,
-        known: Option<&[TopicDescription]>,
-    ) -> Result<Parsed<TopicPartition, i32>, AdminError> {
-        let mut described = BTreeMap::new();
-        if known.is_none() {
-            let mut names: Vec<String> = partitions.iter().map(|at| at.topic.clone()).collect();
-            names.dedup();
-            described = self.topics_named(&names).await?;
-        }
-        let unknown = || AdminError::rejected(ErrorCode::UnknownTopicOrPartition);
-        let leader = |at: &TopicPartition| {
-            let topic = match known {
-                Some(known) => {
-                    known.binary_search_by(|topic| topic.name.cmp(&at.topic)).ok().map(|i| &known[i])
-                }
-                None => described.get(&at.topic).map(Result::as_ref).transpose().map_err(Clone::clone)?,
+        known: Option<&'a [TopicDescription]>,
+    ) -> BoxFuture<'a, Result<Parsed<TopicPartition, i32>, AdminError>> {
+        Box::pin(async move {
+            let mut described = BTreeMap::new();
+            if known.is_none() {
+                let mut names: Vec<String> = partitions.iter().map(|at| at.topic.clone()).collect();
+                names.dedup();
+                described = self.topics_named(&names).await?;
+            }
+            let unknown = || AdminError::rejected(ErrorCode::UnknownTopicOrPartition);
+            let leader = |at: &TopicPartition| {
+                let topic = match known {
+                    Some(known) => {
+                        known.binary_search_by(|topic| topic.name.cmp(&at.topic)).ok().map(|i| &known[i])
+                    }
+                    None => described.get(&at.topic).map(Result::as_ref).transpose().map_err(Clone::clone)?,
+                };
+                let partition = topic.and_then(|topic| topic.partition(at.partition)).ok_or_else(unknown)?;
+                partition.leader.ok_or(AdminError::rejected(ErrorCode::LeaderNotAvailable))
             };
-            let partition = topic.and_then(|topic| topic.partition(at.partition)).ok_or_else(unknown)?;
-            partition.leader.ok_or(AdminError::rejected(ErrorCode::LeaderNotAvailable))
-        };
-        let located = partitions.into_iter().map(|at| {
-            let leader = leader(&at);
-            (at, leader)
-        });
-        Ok(located.collect())
+            let located = partitions.into_iter().map(|at| {
+                let leader = leader(&at);
+                (at, leader)
+            });
+            Ok(located.collect())
+        })
     }
 
     /// Sends a request for each group to its coordinator.
@@ -133,27 +136,30 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Looks up the coordinators that are not cached, and returns the groups for which that failed.
-    async fn find_coordinators(
-        &mut self,
-        groups: &BTreeSet<String>,
-    ) -> Result<BTreeMap<String, AdminError>, AdminError> {
-        let missing: Vec<String> =
-            groups.iter().filter(|group| !self.coordinators.contains_key(*group)).cloned().collect();
-        let mut failed: BTreeMap<String, AdminError> =
-            missing.iter().map(|group| (group.clone(), AdminError::omitted())).collect_by_insert();
-        for keys in missing.chunks(KEYS_PER_REQUEST) {
-            let request = FindCoordinatorRequest { coordinator_keys: keys.to_vec(), ..Default::default() };
-            for found in self.call(&request).await?.coordinators {
-                match check(found.error_code, found.error_message) {
-                    Ok(()) => {
-                        failed.remove(&found.key);
-                        self.coordinators.insert(found.key, found.node_id);
+    fn find_coordinators<'a>(
+        &'a mut self,
+        groups: &'a BTreeSet<String>,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, AdminError>, AdminError>> {
+        Box::pin(async move {
+            let missing: Vec<String> =
+                groups.iter().filter(|group| !self.coordinators.contains_key(*group)).cloned().collect();
+            let mut failed: BTreeMap<String, AdminError> =
+                missing.iter().map(|group| (group.clone(), AdminError::omitted())).collect_by_insert();
+            for keys in missing.chunks(KEYS_PER_REQUEST) {
+                let request =
+                    FindCoordinatorRequest { coordinator_keys: keys.to_vec(), ..Default::default() };
+                for found in self.call(&request).await?.coordinators {
+                    match check(found.error_code, found.error_message) {
+                        Ok(()) => {
+                            failed.remove(&found.key);
+                            self.coordinators.insert(found.key, found.node_id);
+                        }
+                        Err(error) => drop(failed.insert(found.key, error)),
                     }
-                    Err(error) => drop(failed.insert(found.key, error)),
                 }
             }
-        }
-        Ok(failed)
+            Ok(failed)
+        })
     }
 
     /// Sends each broker's sorted keys in batches. Returns one result for each key.
@@ -250,7 +256,7 @@ impl Attempts {
     }
 
     /// Waits before the next attempt. Returns false at once if it would start after the deadline.
-    async fn wait_for_next(&mut self, runtime: &impl Runtime, backoff: crate::Backoff) -> bool {
+    async fn wait_for_next(&mut self, runtime: &ClientRuntime, backoff: crate::Backoff) -> bool {
         self.failed += 1;
         let next = runtime.now() + backoff.after(self.failed, runtime.draw());
         if next < self.deadline {

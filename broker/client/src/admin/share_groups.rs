@@ -6,12 +6,12 @@ use super::{
     Admin, AdminError, GroupDescription, GroupEpochs, GroupListing, GroupMember, OffsetChange, PerGroup,
     PerPartition, ResetTarget, TopicPartition, TopicSelection, check,
 };
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::messages::alter_share_group_offsets as alter;
 use protocol::messages::delete_share_group_offsets as delete;
 use protocol::messages::describe_share_group_offsets as offsets;
 use protocol::messages::share_group_describe::{ShareGroupDescribeRequest, ShareGroupDescribeResponse};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// Kafka's name of the group type and of its protocol type.
@@ -52,7 +52,7 @@ impl GroupListing {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Describes share groups, without their coordinators.
     pub(super) async fn describe_share_groups(
         &mut self,
@@ -75,63 +75,75 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The start offsets of each share group. Any other group has none.
-    pub async fn share_offsets(&mut self, groups: &[String]) -> Result<PerGroup<ShareOffsets>, AdminError> {
-        let group = |id: &String| offsets::DescribeShareGroupOffsetsRequestGroup {
-            group_id: id.clone(),
-            topics: None,
-        };
-        let build = |groups: &[String]| offsets::DescribeShareGroupOffsetsRequest {
-            groups: groups.iter().map(group).collect(),
-        };
-        self.call_coordinators(
-            groups,
-            &Batched { newest_version: i16::MAX, build: &build, parse: &start_offsets },
-        )
-        .await
+    pub fn share_offsets<'a>(
+        &'a mut self,
+        groups: &'a [String],
+    ) -> BoxFuture<'a, Result<PerGroup<ShareOffsets>, AdminError>> {
+        Box::pin(async move {
+            let group = |id: &String| offsets::DescribeShareGroupOffsetsRequestGroup {
+                group_id: id.clone(),
+                topics: None,
+            };
+            let build = |groups: &[String]| offsets::DescribeShareGroupOffsetsRequest {
+                groups: groups.iter().map(group).collect(),
+            };
+            self.call_coordinators(
+                groups,
+                &Batched { newest_version: i16::MAX, build: &build, parse: &start_offsets },
+            )
+            .await
+        })
     }
 
     /// Like [`Admin::plan_offset_reset`], for the start offsets of a share group.
-    pub async fn plan_share_offset_reset(
-        &mut self,
-        group: &str,
-        selections: &[TopicSelection],
+    pub fn plan_share_offset_reset<'a>(
+        &'a mut self,
+        group: &'a str,
+        selections: &'a [TopicSelection],
         target: ResetTarget,
-    ) -> Result<Vec<OffsetChange>, AdminError> {
-        let offsets = self.share_group_offsets(group).await?.0.into_iter();
-        let current = offsets.filter_map(|(at, offset)| Some((at, offset.start?))).collect_by_insert();
-        self.plan_reset_from(current, selections, target).await
+    ) -> BoxFuture<'a, Result<Vec<OffsetChange>, AdminError>> {
+        Box::pin(async move {
+            let offsets = self.share_group_offsets(group).await?.0.into_iter();
+            let current = offsets.filter_map(|(at, offset)| Some((at, offset.start?))).collect_by_insert();
+            self.plan_reset_from(current, selections, target).await
+        })
     }
 
     /// Sets start offsets, which also erases the delivery counts. The share group is created if necessary.
     /// Fails with NON_EMPTY_GROUP while it has members.
-    pub async fn set_share_offsets(
-        &mut self,
-        group: &str,
-        offsets: &BTreeMap<TopicPartition, i64>,
-    ) -> Result<PerPartition<()>, AdminError> {
-        let build = |_: &[String]| alter::AlterShareGroupOffsetsRequest {
-            group_id: group.to_owned(),
-            topics: by_topic(
-                offsets.keys(),
-                |at| alter::AlterShareGroupOffsetsRequestPartition {
-                    partition_index: at.partition,
-                    start_offset: offsets[at],
-                },
-                |topic_name, partitions| alter::AlterShareGroupOffsetsRequestTopic { topic_name, partitions },
-            ),
-        };
-        let parse = |response: alter::AlterShareGroupOffsetsResponse| {
-            let mut results = PerPartition::new();
-            for topic in response.responses {
-                for at in topic.partitions {
-                    let partition = TopicPartition::new(&topic.topic_name, at.partition_index);
-                    results.insert(partition, check(at.error_code, at.error_message));
+    pub fn set_share_offsets<'a>(
+        &'a mut self,
+        group: &'a str,
+        offsets: &'a BTreeMap<TopicPartition, i64>,
+    ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
+        Box::pin(async move {
+            let build = |_: &[String]| alter::AlterShareGroupOffsetsRequest {
+                group_id: group.to_owned(),
+                topics: by_topic(
+                    offsets.keys(),
+                    |at| alter::AlterShareGroupOffsetsRequestPartition {
+                        partition_index: at.partition,
+                        start_offset: offsets[at],
+                    },
+                    |topic_name, partitions| alter::AlterShareGroupOffsetsRequestTopic {
+                        topic_name,
+                        partitions,
+                    },
+                ),
+            };
+            let parse = |response: alter::AlterShareGroupOffsetsResponse| {
+                let mut results = PerPartition::new();
+                for topic in response.responses {
+                    for at in topic.partitions {
+                        let partition = TopicPartition::new(&topic.topic_name, at.partition_index);
+                        results.insert(partition, check(at.error_code, at.error_message));
+                    }
                 }
-            }
-            vec![(group.to_owned(), check(response.error_code, response.error_message).map(|()| results))]
-        };
-        let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse };
-        only(self.call_coordinators(&[group.to_owned()], &call).await?)
+                vec![(group.to_owned(), check(response.error_code, response.error_message).map(|()| results))]
+            };
+            let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse };
+            only(self.call_coordinators(&[group.to_owned()], &call).await?)
+        })
     }
 
     /// Deletes a share group's state of whole topics, and returns the result of each. Fails with

@@ -3,11 +3,11 @@
 use super::groups::only;
 use super::routing::{Batched, Parsed};
 use super::{Admin, AdminError, GroupDescription, GroupEpochs, GroupMember, PerGroup, TopicPartition, check};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::messages::streams_group_describe::{
     self as wire, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
 };
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Kafka's name of the group type and of its protocol type.
@@ -48,33 +48,38 @@ pub struct StreamsTasks {
     pub standby: Vec<String>,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Removes the warm-up tasks from the standby tasks of a described group, and returns them by member ID.
     /// It describes the group again, unless each member has the standby tasks of its target.
-    pub async fn take_warmup_tasks(
-        &mut self,
-        group: &mut GroupDescription,
-    ) -> Result<BTreeMap<String, Vec<String>>, AdminError> {
-        if group
-            .members
-            .iter()
-            .flat_map(|member| &member.streams)
-            .all(|it| it.tasks.standby == it.target.standby)
-        {
-            return Ok(BTreeMap::new());
-        }
-        let build =
-            |ids: &[String]| StreamsGroupDescribeRequest { group_ids: ids.to_vec(), ..Default::default() };
-        let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse_warmups };
-        let mut warmups = only(self.call_coordinators(std::slice::from_ref(&group.id), &call).await?)?;
-        for member in &mut group.members {
-            if let (Some(streams), Some(own)) = (&mut member.streams, warmups.get_mut(&member.member_id)) {
-                let replicas = std::mem::take(&mut streams.tasks.standby).into_iter();
-                (*own, streams.tasks.standby) = replicas.partition(|task| own.contains(task));
+    pub fn take_warmup_tasks<'a>(
+        &'a mut self,
+        group: &'a mut GroupDescription,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, Vec<String>>, AdminError>> {
+        Box::pin(async move {
+            if group
+                .members
+                .iter()
+                .flat_map(|member| &member.streams)
+                .all(|it| it.tasks.standby == it.target.standby)
+            {
+                return Ok(BTreeMap::new());
             }
-        }
-        warmups.retain(|_, tasks| !tasks.is_empty());
-        Ok(warmups)
+            let build = |ids: &[String]| StreamsGroupDescribeRequest {
+                group_ids: ids.to_vec(),
+                ..Default::default()
+            };
+            let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse_warmups };
+            let mut warmups = only(self.call_coordinators(std::slice::from_ref(&group.id), &call).await?)?;
+            for member in &mut group.members {
+                if let (Some(streams), Some(own)) = (&mut member.streams, warmups.get_mut(&member.member_id))
+                {
+                    let replicas = std::mem::take(&mut streams.tasks.standby).into_iter();
+                    (*own, streams.tasks.standby) = replicas.partition(|task| own.contains(task));
+                }
+            }
+            warmups.retain(|_, tasks| !tasks.is_empty());
+            Ok(warmups)
+        })
     }
 
     /// Describes streams groups, without their coordinators. A member's assignment is the input partitions of

@@ -2,8 +2,8 @@
 
 use super::throttle_lists::{LISTS, ThrottleLists};
 use super::{Admin, AdminError, Assignment, ConfigChange, ConfigResource, Reassignment};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The broker configs with the rates of leaders and of followers.
@@ -23,46 +23,49 @@ pub struct RemainingRates {
     pub offline: Vec<i32>,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments
     /// in progress. `current` has the replicas before `plan`. The limit stays until
     /// [`Admin::remove_reassignment_throttle`]. Returns the rates that it has replaced.
-    pub async fn throttle_reassignment(
-        &mut self,
-        current: &Assignment,
-        plan: &Assignment,
+    pub fn throttle_reassignment<'a>(
+        &'a mut self,
+        current: &'a Assignment,
+        plan: &'a Assignment,
         bytes_per_second: u64,
-    ) -> Result<ReplacedRates, AdminError> {
-        let (mut current, mut plan) = (current.clone(), plan.clone());
-        for running in self.reassignments().await? {
-            plan.entry(running.partition.clone()).or_insert_with(|| running.target());
-            current.insert(running.partition.clone(), running.original());
-        }
-        let names: Vec<String> = self.topics().await?.into_iter().map(|topic| topic.name).collect();
-        let before = self.throttle_lists(&names).await?;
-        let busy: BTreeSet<i32> = before.values().flat_map(ThrottleLists::marked_brokers).collect_by_insert();
-        let (mut after, mut brokers) = (before.clone(), BTreeSet::new());
-        for (at, target) in &plan {
-            let sources = current.get(at).map_or(&[][..], Vec::as_slice);
-            let added: Vec<i32> = target.iter().copied().filter(|id| !sources.contains(id)).collect();
-            if !added.is_empty() {
-                after.entry(at.topic.clone()).or_default().add(at.partition, sources, &added);
-                brokers.extend(sources.iter().chain(&added).copied());
+    ) -> BoxFuture<'a, Result<ReplacedRates, AdminError>> {
+        Box::pin(async move {
+            let (mut current, mut plan) = (current.clone(), plan.clone());
+            for running in self.reassignments().await? {
+                plan.entry(running.partition.clone()).or_insert_with(|| running.target());
+                current.insert(running.partition.clone(), running.original());
             }
-        }
-        after.values_mut().for_each(ThrottleLists::widen);
-        let (live, mut replaced) = (self.live_brokers().await?, ReplacedRates::new());
-        for broker in brokers {
-            if live.contains(&broker)
-                && !busy.contains(&broker)
-                && let Ok(rates) = self.throttle_rates(broker, true).await
-            {
-                replaced.insert(broker, rates);
+            let names: Vec<String> = self.topics().await?.into_iter().map(|topic| topic.name).collect();
+            let before = self.throttle_lists(&names).await?;
+            let busy: BTreeSet<i32> =
+                before.values().flat_map(ThrottleLists::marked_brokers).collect_by_insert();
+            let (mut after, mut brokers) = (before.clone(), BTreeSet::new());
+            for (at, target) in &plan {
+                let sources = current.get(at).map_or(&[][..], Vec::as_slice);
+                let added: Vec<i32> = target.iter().copied().filter(|id| !sources.contains(id)).collect();
+                if !added.is_empty() {
+                    after.entry(at.topic.clone()).or_default().add(at.partition, sources, &added);
+                    brokers.extend(sources.iter().chain(&added).copied());
+                }
             }
-            self.set_rates(broker, [Some(bytes_per_second.min(i64::MAX.unsigned_abs())); 2]).await?;
-        }
-        self.alter_lists(&before, &after).await?;
-        Ok(replaced)
+            after.values_mut().for_each(ThrottleLists::widen);
+            let (live, mut replaced) = (self.live_brokers().await?, ReplacedRates::new());
+            for broker in brokers {
+                if live.contains(&broker)
+                    && !busy.contains(&broker)
+                    && let Ok(rates) = self.throttle_rates(broker, true).await
+                {
+                    replaced.insert(broker, rates);
+                }
+                self.set_rates(broker, [Some(bytes_per_second.min(i64::MAX.unsigned_abs())); 2]).await?;
+            }
+            self.alter_lists(&before, &after).await?;
+            Ok(replaced)
+        })
     }
 
     /// Removes what reassignments that have ended have set, and no other throttle. `ended` are those that the

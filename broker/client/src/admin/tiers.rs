@@ -5,10 +5,10 @@
 
 use super::routing::by_topic;
 use super::{Admin, AdminError, TopicDescription, TopicPartition};
+use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, TieredLog};
 use protocol::messages::describe_log_dirs::DescribableLogDirTopic;
-use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic config that enables tiered storage.
@@ -81,44 +81,52 @@ impl From<&TieredLog> for PartitionTiers {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Describes the partitions of `topics`, which are tiered. A broker that fails leaves its part unknown.
-    pub async fn describe_tiers(&mut self, topics: &[TopicDescription]) -> Result<TierReport, AdminError> {
-        let (mut report, mut leaders, mut brokers) =
-            (TierReport::default(), BTreeMap::new(), BTreeSet::new());
-        if topics.is_empty() {
-            return Ok(report);
-        }
-        for topic in topics {
-            for (at, name) in topic.partitions.iter().zip(topic.topic_partitions()) {
-                leaders.extend(at.leader.map(|leader| (name, leader)));
-                brokers.extend(at.replicas.iter().copied());
+    pub fn describe_tiers<'a>(
+        &'a mut self,
+        topics: &'a [TopicDescription],
+    ) -> BoxFuture<'a, Result<TierReport, AdminError>> {
+        Box::pin(async move {
+            let (mut report, mut leaders, mut brokers) =
+                (TierReport::default(), BTreeMap::new(), BTreeSet::new());
+            if topics.is_empty() {
+                return Ok(report);
             }
-        }
-        let named =
-            |it: &TopicDescription| DescribableLogDirTopic { topic: it.name.clone(), partitions: Vec::new() };
-        let request = DescribeCorruptLogsRequest { topics: topics.iter().map(named).collect() };
-        let responses = self.call_brokers(brokers.iter().map(|id| (*id, request.clone())).collect()).await;
-        for (broker, response) in brokers.into_iter().zip(responses) {
-            let Ok(response) = response else {
-                leaders.retain(|_, leader| *leader != broker);
-                continue;
-            };
-            for log in &response.tiered_logs {
-                let partition = TopicPartition::new(&log.topic, log.partition_index);
-                if leaders.get(&partition) == Some(&broker) {
-                    leaders.remove(&partition);
-                    report.partitions.insert(partition, log.into());
+            for topic in topics {
+                for (at, name) in topic.partitions.iter().zip(topic.topic_partitions()) {
+                    leaders.extend(at.leader.map(|leader| (name, leader)));
+                    brokers.extend(at.replicas.iter().copied());
                 }
             }
-            if !response.store_failure.is_empty() {
-                report.store_failures.insert(broker, response.store_failure);
+            let named = |it: &TopicDescription| DescribableLogDirTopic {
+                topic: it.name.clone(),
+                partitions: Vec::new(),
+            };
+            let request = DescribeCorruptLogsRequest { topics: topics.iter().map(named).collect() };
+            let responses =
+                self.call_brokers(brokers.iter().map(|id| (*id, request.clone())).collect()).await;
+            for (broker, response) in brokers.into_iter().zip(responses) {
+                let Ok(response) = response else {
+                    leaders.retain(|_, leader| *leader != broker);
+                    continue;
+                };
+                for log in &response.tiered_logs {
+                    let partition = TopicPartition::new(&log.topic, log.partition_index);
+                    if leaders.get(&partition) == Some(&broker) {
+                        leaders.remove(&partition);
+                        report.partitions.insert(partition, log.into());
+                    }
+                }
+                if !response.store_failure.is_empty() {
+                    report.store_failures.insert(broker, response.store_failure);
+                }
             }
-        }
-        if !leaders.is_empty() {
-            report.partitions.extend(self.list_tiers(&leaders).await?);
-        }
-        Ok(report)
+            if !leaders.is_empty() {
+                report.partitions.extend(self.list_tiers(&leaders).await?);
+            }
+            Ok(report)
+        })
     }
 
     /// What Kafka's own requests show of these partitions, each of which has its leader.

@@ -2,12 +2,12 @@
 
 use super::routing::KEYS_PER_REQUEST;
 use super::{Admin, AdminError, TopicPartition, check};
+use futures_util::future::BoxFuture;
 use protocol::messages::describe_transactions::{DescribeTransactionsRequest, TransactionState};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::list_transactions::ListTransactionsRequest;
 use protocol::{ErrorCode, Request};
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// The state of a transaction that its producer has not yet committed or aborted.
@@ -83,81 +83,91 @@ impl TransactionDescription {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// Lists the transactional IDs of all live brokers that are in one of `states` and have one of
     /// `producer_ids`. An empty filter matches everything.
-    pub async fn list_transactions(
-        &mut self,
-        states: &[&str],
-        producer_ids: &[i64],
-    ) -> Result<TransactionList, AdminError> {
-        let request = ListTransactionsRequest {
-            state_filters: states.iter().map(ToString::to_string).collect(),
-            producer_id_filters: producer_ids.to_vec(),
-            ..Default::default()
-        };
-        let mut list = TransactionList::default();
-        for (coordinator, response) in self.call_all_brokers(&request).await? {
-            match response.and_then(|response| check(response.error_code, None).map(|()| response)) {
-                Ok(response) => {
-                    let listed = response.transaction_states.into_iter().map(|listed| TransactionListing {
-                        id: listed.transactional_id,
-                        producer_id: listed.producer_id,
-                        state: listed.transaction_state,
-                        coordinator,
-                    });
-                    list.transactions.extend(listed);
+    pub fn list_transactions<'a>(
+        &'a mut self,
+        states: &'a [&'a str],
+        producer_ids: &'a [i64],
+    ) -> BoxFuture<'a, Result<TransactionList, AdminError>> {
+        Box::pin(async move {
+            let request = ListTransactionsRequest {
+                state_filters: states.iter().map(ToString::to_string).collect(),
+                producer_id_filters: producer_ids.to_vec(),
+                ..Default::default()
+            };
+            let mut list = TransactionList::default();
+            for (coordinator, response) in self.call_all_brokers(&request).await? {
+                match response.and_then(|response| check(response.error_code, None).map(|()| response)) {
+                    Ok(response) => {
+                        let listed =
+                            response.transaction_states.into_iter().map(|listed| TransactionListing {
+                                id: listed.transactional_id,
+                                producer_id: listed.producer_id,
+                                state: listed.transaction_state,
+                                coordinator,
+                            });
+                        list.transactions.extend(listed);
+                    }
+                    Err(error) => drop(list.failed_brokers.insert(coordinator, error)),
                 }
-                Err(error) => drop(list.failed_brokers.insert(coordinator, error)),
             }
-        }
-        list.transactions.sort_by(|a, b| a.id.cmp(&b.id));
-        // Two brokers may list an ID while its coordinator changes.
-        list.transactions.dedup_by(|a, b| a.id == b.id);
-        Ok(list)
+            list.transactions.sort_by(|a, b| a.id.cmp(&b.id));
+            // Two brokers may list an ID while its coordinator changes.
+            list.transactions.dedup_by(|a, b| a.id == b.id);
+            Ok(list)
+        })
     }
 
     /// Describes listed transactions. The result has an entry for each transactional ID.
-    pub async fn describe_transactions(
-        &mut self,
-        listed: &[TransactionListing],
-    ) -> BTreeMap<String, Result<TransactionDescription, AdminError>> {
-        let mut by_coordinator: BTreeMap<i32, Vec<String>> = BTreeMap::new();
-        for listing in listed {
-            by_coordinator.entry(listing.coordinator).or_default().push(listing.id.clone());
-        }
-        let batches: Vec<(i32, &[String])> = by_coordinator
-            .iter()
-            .flat_map(|(broker, ids)| ids.chunks(KEYS_PER_REQUEST).map(|batch| (*broker, batch)))
-            .collect();
-        let request = |ids: &[String]| DescribeTransactionsRequest { transactional_ids: ids.to_vec() };
-        let requests = batches.iter().map(|(broker, ids)| (*broker, request(ids))).collect();
-        let mut results = BTreeMap::new();
-        for (response, (broker, ids)) in self.call_brokers(requests).await.into_iter().zip(batches) {
-            let error = response.as_ref().err().cloned().unwrap_or_else(AdminError::omitted);
-            results.extend(ids.iter().map(|id| (id.clone(), Err(error.clone()))));
-            for state in response.into_iter().flat_map(|response| response.transaction_states) {
-                results.insert(state.transactional_id.clone(), description(state, broker));
+    pub fn describe_transactions<'a>(
+        &'a mut self,
+        listed: &'a [TransactionListing],
+    ) -> BoxFuture<'a, BTreeMap<String, Result<TransactionDescription, AdminError>>> {
+        Box::pin(async move {
+            let mut by_coordinator: BTreeMap<i32, Vec<String>> = BTreeMap::new();
+            for listing in listed {
+                by_coordinator.entry(listing.coordinator).or_default().push(listing.id.clone());
             }
-        }
-        results
+            let batches: Vec<(i32, &[String])> = by_coordinator
+                .iter()
+                .flat_map(|(broker, ids)| ids.chunks(KEYS_PER_REQUEST).map(|batch| (*broker, batch)))
+                .collect();
+            let request = |ids: &[String]| DescribeTransactionsRequest { transactional_ids: ids.to_vec() };
+            let requests = batches.iter().map(|(broker, ids)| (*broker, request(ids))).collect();
+            let mut results = BTreeMap::new();
+            for (response, (broker, ids)) in self.call_brokers(requests).await.into_iter().zip(batches) {
+                let error = response.as_ref().err().cloned().unwrap_or_else(AdminError::omitted);
+                results.extend(ids.iter().map(|id| (id.clone(), Err(error.clone()))));
+                for state in response.into_iter().flat_map(|response| response.transaction_states) {
+                    results.insert(state.transactional_id.clone(), description(state, broker));
+                }
+            }
+            results
+        })
     }
 
     /// Describes one transactional ID. The error for an unknown one is TRANSACTIONAL_ID_NOT_FOUND.
-    pub async fn describe_transaction(&mut self, id: &str) -> Result<TransactionDescription, AdminError> {
-        let mut retries = self.retries();
-        loop {
-            let request = DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
-            let result =
-                self.call_transaction_coordinator(id, request).await.and_then(|(broker, response)| {
-                    let state = response.transaction_states.into_iter().next();
-                    description(state.ok_or_else(AdminError::omitted)?, broker)
-                });
-            match result {
-                Err(error) if is_transient(&error) && retries.wait_for_next(&self.runtime).await => {}
-                result => return result,
+    pub fn describe_transaction<'a>(
+        &'a mut self,
+        id: &'a str,
+    ) -> BoxFuture<'a, Result<TransactionDescription, AdminError>> {
+        Box::pin(async move {
+            let mut retries = self.retries();
+            loop {
+                let request = DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
+                let result =
+                    self.call_transaction_coordinator(id, request).await.and_then(|(broker, response)| {
+                        let state = response.transaction_states.into_iter().next();
+                        description(state.ok_or_else(AdminError::omitted)?, broker)
+                    });
+                match result {
+                    Err(error) if is_transient(&error) && retries.wait_for_next(&self.runtime).await => {}
+                    result => return result,
+                }
             }
-        }
+        })
     }
 
     /// Aborts an ongoing transaction as a new producer with the same transactional ID does, which fences the
@@ -165,33 +175,39 @@ impl<R: Runtime> Admin<R> {
     ///
     /// It fails with INVALID_TXN_STATE if the transaction has ended since `seen` was described. The protocol
     /// has no conditional abort, so the producer may still commit between that check and the abort.
-    pub async fn abort_transaction(&mut self, seen: &TransactionDescription) -> Result<(), AdminError> {
-        let mut retries = self.retries();
-        let mut was_requested = false;
-        loop {
-            let current = self.describe_transaction(&seen.id).await?;
-            if !current.is_ongoing() || !current.is_same_transaction(seen) {
-                if was_requested && !current.state.ends_with("Commit") {
-                    return Ok(());
+    pub fn abort_transaction<'a>(
+        &'a mut self,
+        seen: &'a TransactionDescription,
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let mut retries = self.retries();
+            let mut was_requested = false;
+            loop {
+                let current = self.describe_transaction(&seen.id).await?;
+                if !current.is_ongoing() || !current.is_same_transaction(seen) {
+                    if was_requested && !current.state.ends_with("Commit") {
+                        return Ok(());
+                    }
+                    let words =
+                        format!("the transaction has ended, and its ID is in state {}", current.state);
+                    return Err(AdminError::Refused { code: ErrorCode::InvalidTxnState, words: Some(words) });
                 }
-                let words = format!("the transaction has ended, and its ID is in state {}", current.state);
-                return Err(AdminError::Refused { code: ErrorCode::InvalidTxnState, words: Some(words) });
+                if was_requested && !retries.wait_for_next(&self.runtime).await {
+                    return Err(AdminError::rejected(ErrorCode::RequestTimedOut));
+                }
+                let request = InitProducerIdRequest {
+                    transactional_id: Some(seen.id.clone()),
+                    transaction_timeout_ms: seen.timeout_ms,
+                    ..Default::default()
+                };
+                let response = self.call_transaction_coordinator(&seen.id, request).await;
+                match response.and_then(|(_, response)| check(response.error_code, None)) {
+                    Err(error) if !is_transient(&error) => return Err(error),
+                    // CONCURRENT_TRANSACTIONS is the usual response while the coordinator writes markers.
+                    _ => was_requested = true,
+                }
             }
-            if was_requested && !retries.wait_for_next(&self.runtime).await {
-                return Err(AdminError::rejected(ErrorCode::RequestTimedOut));
-            }
-            let request = InitProducerIdRequest {
-                transactional_id: Some(seen.id.clone()),
-                transaction_timeout_ms: seen.timeout_ms,
-                ..Default::default()
-            };
-            let response = self.call_transaction_coordinator(&seen.id, request).await;
-            match response.and_then(|(_, response)| check(response.error_code, None)) {
-                Err(error) if !is_transient(&error) => return Err(error),
-                // CONCURRENT_TRANSACTIONS is the usual response, while the coordinator writes the markers.
-                _ => was_requested = true,
-            }
-        }
+        })
     }
 
     /// Looks up the coordinator of a transactional ID, and returns its ID and its response.

@@ -2,13 +2,13 @@
 
 use super::{Admin, AdminError, check};
 use crate::security::random;
+use futures_util::future::BoxFuture;
 use model::security::{ScramMechanism, Secret};
 use protocol::ErrorCode;
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use protocol::messages::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
-use runtime::Runtime;
 use sasl::scram;
 
 /// A user that has SCRAM credentials.
@@ -20,64 +20,70 @@ pub struct ScramUser {
     pub credentials: Vec<(ScramMechanism, i32)>,
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// All users that have SCRAM credentials, sorted by name.
-    pub async fn scram_users(&mut self) -> Result<Vec<ScramUser>, AdminError> {
-        let response = self.call(&DescribeUserScramCredentialsRequest { users: None }).await?;
-        check(response.error_code, response.error_message)?;
-        let mut users = Vec::new();
-        for result in response.results {
-            check(result.error_code, result.error_message)?;
-            let infos = result.credential_infos.iter();
-            let known =
-                infos.filter_map(|info| Some((ScramMechanism::from_id(info.mechanism)?, info.iterations)));
-            let mut credentials: Vec<_> = known.collect();
-            credentials.sort();
-            users.push(ScramUser { name: result.user, credentials });
-        }
-        users.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(users)
+    pub fn scram_users(&mut self) -> BoxFuture<'_, Result<Vec<ScramUser>, AdminError>> {
+        Box::pin(async move {
+            let response = self.call(&DescribeUserScramCredentialsRequest { users: None }).await?;
+            check(response.error_code, response.error_message)?;
+            let mut users = Vec::new();
+            for result in response.results {
+                check(result.error_code, result.error_message)?;
+                let infos = result.credential_infos.iter();
+                let known = infos
+                    .filter_map(|info| Some((ScramMechanism::from_id(info.mechanism)?, info.iterations)));
+                let mut credentials: Vec<_> = known.collect();
+                credentials.sort();
+                users.push(ScramUser { name: result.user, credentials });
+            }
+            users.sort_by(|a, b| a.name.cmp(&b.name));
+            Ok(users)
+        })
     }
 
     /// Creates or replaces a user's credential for one mechanism.
-    pub async fn set_scram_password(
-        &mut self,
-        user: &str,
+    pub fn set_scram_password<'a>(
+        &'a mut self,
+        user: &'a str,
         mechanism: ScramMechanism,
-        password: &Secret,
+        password: &'a Secret,
         iterations: u32,
-    ) -> Result<(), AdminError> {
-        if !ScramMechanism::ITERATIONS.contains(&iterations) {
-            return Err(AdminError::rejected(ErrorCode::UnacceptableCredential));
-        }
-        let salt = scram::new_salt(&random(&self.runtime));
-        let salted = scram::salted_password(mechanism, password.expose(), &salt, iterations);
-        let upsertion = ScramCredentialUpsertion {
-            name: user.to_owned(),
-            mechanism: mechanism.id(),
-            iterations: iterations as i32,
-            salt: salt.into(),
-            salted_password: salted.expose().clone().into(),
-        };
-        self.alter_credential(&AlterUserScramCredentialsRequest {
-            deletions: Vec::new(),
-            upsertions: vec![upsertion],
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            if !ScramMechanism::ITERATIONS.contains(&iterations) {
+                return Err(AdminError::rejected(ErrorCode::UnacceptableCredential));
+            }
+            let salt = scram::new_salt(&random(&self.runtime));
+            let salted = scram::salted_password(mechanism, password.expose(), &salt, iterations);
+            let upsertion = ScramCredentialUpsertion {
+                name: user.to_owned(),
+                mechanism: mechanism.id(),
+                iterations: iterations as i32,
+                salt: salt.into(),
+                salted_password: salted.expose().clone().into(),
+            };
+            self.alter_credential(&AlterUserScramCredentialsRequest {
+                deletions: Vec::new(),
+                upsertions: vec![upsertion],
+            })
+            .await
         })
-        .await
     }
 
     /// Deletes a user's credential for one mechanism.
-    pub async fn delete_scram_credential(
-        &mut self,
-        user: &str,
+    pub fn delete_scram_credential<'a>(
+        &'a mut self,
+        user: &'a str,
         mechanism: ScramMechanism,
-    ) -> Result<(), AdminError> {
-        let deletion = ScramCredentialDeletion { name: user.to_owned(), mechanism: mechanism.id() };
-        self.alter_credential(&AlterUserScramCredentialsRequest {
-            deletions: vec![deletion],
-            upsertions: Vec::new(),
+    ) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(async move {
+            let deletion = ScramCredentialDeletion { name: user.to_owned(), mechanism: mechanism.id() };
+            self.alter_credential(&AlterUserScramCredentialsRequest {
+                deletions: vec![deletion],
+                upsertions: Vec::new(),
+            })
+            .await
         })
-        .await
     }
 
     /// Sends one change. Kafka rejects a request that names a user twice.

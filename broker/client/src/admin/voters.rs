@@ -9,7 +9,6 @@ use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::ReplicaState;
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use protocol::{ErrorCode, Request};
-use runtime::Runtime;
 
 /// In AddRaftVoter, the name of a listener that stands for those which the controller has registered.
 pub const REGISTERED_LISTENERS: &str = "TIDEMARK_REGISTERED_LISTENERS";
@@ -109,7 +108,7 @@ impl QuorumNodes {
     }
 }
 
-impl<R: Runtime> Admin<R> {
+impl Admin {
     /// It uses a separate connection, as [`Admin::quorum`] does.
     pub async fn quorum_nodes(&mut self) -> Result<QuorumNodes, AdminError> {
         let (partition, nodes) = self.connect_again().await?.describe_quorum().await?;

@@ -1,41 +1,45 @@
 //! A connection that has logged in and has no tasks, for a caller that relays the frames of others.
 
 use super::secured::{Unsplit, set_up};
+use crate::environment::ClientRuntime;
 use crate::error::ConnectError;
 use crate::security::login::call;
 use crate::security::{OpenError, Security};
+use crate::socket::Socket;
+use futures_util::future::BoxFuture;
 use model::time::Instant;
 use protocol::Request;
-use runtime::Runtime;
 use std::net::SocketAddr;
 use tls::MaybeTls;
 
 /// The stream of a connection to a broker, after the TLS handshake and the login.
-pub struct RawConnection<R: Runtime> {
-    stream: Unsplit<MaybeTls<R::Stream>>,
+pub struct RawConnection {
+    stream: Unsplit<MaybeTls<Socket>>,
     client_id: String,
     renew_at: Option<Instant>,
 }
 
-impl<R: Runtime> RawConnection<R> {
+impl RawConnection {
     /// Connects as [`Connection::open_secured`](crate::Connection::open_secured) does.
-    pub async fn open(
-        runtime: &R,
+    pub fn open<'a>(
+        runtime: &'a ClientRuntime,
         addr: SocketAddr,
-        host: &str,
-        client_id: &str,
-        security: &Security,
+        host: &'a str,
+        client_id: &'a str,
+        security: &'a Security,
         deadline: Instant,
-    ) -> Result<RawConnection<R>, OpenError> {
-        let stream = super::Connection::connect(runtime, addr, deadline).await?;
-        let (stream, renew_at) = tokio::select! {
-            biased;
-            done = set_up(runtime, stream, host, client_id, security) => {
-                done.inspect_err(|error| security.record_failure(error))?
-            }
-            () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut.into()),
-        };
-        Ok(RawConnection { stream: Unsplit(stream), client_id: client_id.to_owned(), renew_at })
+    ) -> BoxFuture<'a, Result<RawConnection, OpenError>> {
+        Box::pin(async move {
+            let stream = super::Connection::connect(runtime, addr, deadline).await?;
+            let (stream, renew_at) = tokio::select! {
+                biased;
+                done = set_up(runtime, stream, host, client_id, security) => {
+                    done.inspect_err(|error| security.record_failure(error))?
+                }
+                () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut.into()),
+            };
+            Ok(RawConnection { stream: Unsplit(stream), client_id: client_id.to_owned(), renew_at })
+        })
     }
 
     /// Sends a request that has a short response, and waits for that. The caller must apply a timeout.
@@ -44,7 +48,7 @@ impl<R: Runtime> RawConnection<R> {
     }
 
     /// The stream, and the time at which to stop sending if its SASL session expires.
-    pub fn into_parts(self) -> (MaybeTls<R::Stream>, Option<Instant>) {
+    pub fn into_parts(self) -> (MaybeTls<Socket>, Option<Instant>) {
         (self.stream.0, self.renew_at)
     }
 }

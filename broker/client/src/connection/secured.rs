@@ -8,14 +8,17 @@
 //! already in flight, and later ones wait in the queue, so none is lost or reordered.
 
 use super::{Connection, Expected, Outgoing, write_frame};
+use crate::environment::{ClientRuntime, ToClientRuntime};
 use crate::error::ConnectError;
 use crate::security::login::{Transport, call, log_in};
 use crate::security::{OpenError, Security};
+use crate::socket::Socket;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use model::security::SecurityProtocol;
 use model::time::Instant;
 use protocol::messages::api_versions::ApiVersionsRequest;
-use runtime::{Runtime, Stream};
+use runtime::Stream;
 use std::io;
 use std::net::SocketAddr;
 use tls::{HandshakeError, MaybeTls};
@@ -25,65 +28,70 @@ use tokio::sync::{mpsc, oneshot};
 /// Maximum size of a response before the login has completed.
 const SETUP_RESPONSE_BYTES_MAX: usize = 512 << 10;
 
-impl<R: Runtime> Connection<R> {
+impl Connection {
     /// Like [`Connection::open`], with the TLS handshake and the login that `security` asks for. The broker's
     /// certificate must name `host`.
-    pub async fn open_secured(
-        runtime: &R,
+    pub fn open_secured<'a>(
+        runtime: &'a dyn ToClientRuntime,
         addr: SocketAddr,
-        host: &str,
-        client_id: &str,
-        security: &Security,
+        host: &'a str,
+        client_id: &'a str,
+        security: &'a Security,
         deadline: Instant,
-    ) -> Result<Connection<R>, OpenError> {
-        let stream = Self::connect(runtime, addr, deadline).await?;
-        Self::open_on(runtime, stream, host, client_id, security, deadline).await
+    ) -> BoxFuture<'a, Result<Connection, OpenError>> {
+        Box::pin(async move {
+            let runtime = &runtime.to_client_runtime();
+            let stream = Self::connect(runtime, addr, deadline).await?;
+            Self::open_on(runtime, stream, host, client_id, security, deadline).await
+        })
     }
 
     /// Like [`Connection::open_secured`], on a stream that is already connected.
-    pub async fn open_on(
-        runtime: &R,
-        stream: R::Stream,
-        host: &str,
-        client_id: &str,
-        security: &Security,
+    pub fn open_on<'a>(
+        runtime: &'a ClientRuntime,
+        stream: Socket,
+        host: &'a str,
+        client_id: &'a str,
+        security: &'a Security,
         deadline: Instant,
-    ) -> Result<Connection<R>, OpenError> {
-        if security.protocol() == SecurityProtocol::Plaintext {
-            return Ok(Connection::start_plaintext(runtime, client_id, stream));
-        }
-        // The box keeps the futures of plaintext connections small.
-        let setting_up = Box::pin(set_up(runtime, stream, host, client_id, security));
-        let (stream, renew_at) = tokio::select! {
-            biased;
-            done = setting_up => done.inspect_err(|error| security.record_failure(error))?,
-            () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut.into()),
-        };
-        let (reader, to) = stream.into_split();
-        let session = Session {
-            runtime: runtime.clone(),
-            client_id: client_id.to_owned(),
-            security: security.clone(),
-            renew_at,
-        };
-        let mut connection = Connection::start(runtime, client_id, reader, |outgoing, expect| {
-            session.write(Writer { to, expect }, outgoing)
-        });
-        connection.is_secured = true;
-        Ok(connection)
+    ) -> BoxFuture<'a, Result<Connection, OpenError>> {
+        Box::pin(async move {
+            if security.protocol() == SecurityProtocol::Plaintext {
+                return Ok(Connection::start_plaintext(runtime, client_id, stream));
+            }
+            // The box keeps the futures of plaintext connections small.
+            let setting_up = Box::pin(set_up(runtime, stream, host, client_id, security));
+            let (stream, renew_at) = tokio::select! {
+                biased;
+                done = setting_up => done.inspect_err(|error| security.record_failure(error))?,
+                () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut.into()),
+            };
+            let (reader, to) = stream.into_split();
+            let session = Session {
+                runtime: runtime.clone(),
+                client_id: client_id.to_owned(),
+                security: security.clone(),
+                renew_at,
+            };
+            let mut connection = Connection::start(runtime, client_id, reader, |outgoing, expect| {
+                session.write(Writer { to, expect }, outgoing)
+            });
+            connection.is_secured = true;
+            Ok(connection)
+        })
     }
 }
 
 /// Returns the stream, and the time at which to log in again if the session expires.
-pub(super) async fn set_up<R: Runtime>(
-    runtime: &R,
-    stream: R::Stream,
+pub(super) async fn set_up(
+    runtime: &ClientRuntime,
+    stream: Socket,
     host: &str,
     client_id: &str,
     security: &Security,
-) -> Result<(MaybeTls<R::Stream>, Option<Instant>), OpenError> {
+) -> Result<(MaybeTls<Socket>, Option<Instant>), OpenError> {
     let mut stream = Unsplit(match security.connector() {
-        Some(tls) => tls.connect(runtime, host, stream).await.map_err(|error| handshake_error(&error))?,
+        Some(tls) => runtime.start_tls(&tls, host, stream).await.map_err(|error| handshake_error(&error))?,
         None => MaybeTls::Plain(stream),
     });
     if !security.protocol().uses_sasl() {
@@ -164,14 +172,14 @@ impl<W: AsyncWrite + Send + Unpin> Transport for Writer<W> {
 }
 
 /// What the writer task needs to log in again.
-struct Session<R> {
-    runtime: R,
+struct Session {
+    runtime: ClientRuntime,
     client_id: String,
     security: Security,
     renew_at: Option<Instant>,
 }
 
-impl<R: Runtime> Session<R> {
+impl Session {
     /// Writes frames in order. After a failed login it closes the connection, so that the owner's next
     /// connection reports the cause.
     async fn write(

@@ -5,12 +5,9 @@ use crate::mock_runtime::{self, MockRuntime};
 use crate::secured_fixture::{ADDRESS, MockBroker, acceptor, alice, authority, load, lookup};
 use model::time::Duration;
 use protocol::messages::metadata::MetadataRequest;
+use runtime::Runtime;
 
-async fn open(
-    rt: &MockRuntime,
-    host: &str,
-    security: &Security,
-) -> Result<Connection<MockRuntime>, OpenError> {
+async fn open(rt: &MockRuntime, host: &str, security: &Security) -> Result<Connection, OpenError> {
     let deadline = rt.now() + Duration::from_secs(10);
     Connection::open_secured(rt, ADDRESS.parse().unwrap(), host, "test", security, deadline).await
 }

@@ -5,6 +5,7 @@ use super::core::{Core, PartitionResult, TopicPartition};
 use super::reading::Consumed;
 use super::requests::{self, WireRequest};
 use crate::cluster::{Cluster, ClusterConfig, Event, Peer};
+use crate::environment::{ClientRuntime, ToClientRuntime};
 use crate::error::CallError;
 use crate::metadata::Metadata;
 use crate::security::Security;
@@ -13,7 +14,6 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::FetchResponse;
 use protocol::messages::list_offsets::ListOffsetsResponse;
 use protocol::messages::offset_for_leader_epoch::OffsetForLeaderEpochResponse;
-use runtime::Runtime;
 use std::collections::BTreeMap;
 
 /// A response, with the ID of its request.
@@ -25,9 +25,9 @@ enum ConsumerResponse {
 
 /// A consumer. It sends requests only while it is polled, but responses to earlier requests arrive in the
 /// background.
-pub struct Consumer<R: Runtime> {
-    runtime: R,
-    cluster: Cluster<R, ConsumerResponse>,
+pub struct Consumer {
+    runtime: ClientRuntime,
+    cluster: Cluster<ConsumerResponse>,
     core: Core,
     isolation: IsolationLevel,
     /// The time of the last metadata refresh caused by an unresponsive broker.
@@ -37,19 +37,19 @@ pub struct Consumer<R: Runtime> {
     processed_until: Instant,
 }
 
-impl<R: Runtime> Consumer<R> {
+impl Consumer {
     /// Creates a consumer with no assigned partitions.
-    pub fn new(runtime: R, cluster: ClusterConfig, config: ConsumerConfig) -> Consumer<R> {
+    pub fn new(runtime: impl ToClientRuntime, cluster: ClusterConfig, config: ConsumerConfig) -> Consumer {
         Consumer::with_isolation(runtime, cluster, config, IsolationLevel::default())
     }
 
     /// Like [`Consumer::new`], with an isolation level.
     pub fn with_isolation(
-        runtime: R,
+        runtime: impl ToClientRuntime,
         cluster: ClusterConfig,
         config: ConsumerConfig,
         isolation: IsolationLevel,
-    ) -> Consumer<R> {
+    ) -> Consumer {
         Consumer::secured(runtime, cluster, Security::default(), config, isolation)
     }
 
@@ -57,12 +57,13 @@ impl<R: Runtime> Consumer<R> {
     /// call that waits, and [`Security::last_failure`] names its cause. It stops no partition, so the next
     /// call tries again.
     pub fn secured(
-        runtime: R,
+        runtime: impl ToClientRuntime,
         cluster: ClusterConfig,
         security: Security,
         config: ConsumerConfig,
         isolation: IsolationLevel,
-    ) -> Consumer<R> {
+    ) -> Consumer {
+        let runtime = runtime.to_client_runtime();
         let cluster = Cluster::secured(runtime.clone(), cluster, security);
         Consumer {
             runtime,
@@ -239,7 +240,7 @@ impl<R: Runtime> Consumer<R> {
         }
     }
 
-    fn handle_event(&mut self, event: Event<R, ConsumerResponse>) {
+    fn handle_event(&mut self, event: Event<ConsumerResponse>) {
         let Some(response) = self.cluster.handle(event) else { return };
         let (request, results) = match response {
             ConsumerResponse::Fetch(request, result) => {

@@ -6,9 +6,9 @@ use super::config::{
 use super::task;
 use crate::cluster::ClusterConfig;
 use crate::consumer::{ConsumerConfig, IsolationLevel};
+use crate::environment::ToClientRuntime;
 use crate::security::Security;
 use model::time::Instant;
-use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
 
 /// A command from the handle to the member's task. The application issues one at a time.
@@ -32,8 +32,8 @@ pub struct Member {
 
 impl Member {
     /// Validates the group configuration and starts the member's task.
-    pub fn start<R: Runtime>(
-        runtime: &R,
+    pub fn start(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         consumer: ConsumerConfig,
         group: GroupConfig,
@@ -42,8 +42,8 @@ impl Member {
     }
 
     /// Like [`Member::start`], with an isolation level.
-    pub fn start_with_isolation<R: Runtime>(
-        runtime: &R,
+    pub fn start_with_isolation(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         consumer: ConsumerConfig,
         group: GroupConfig,
@@ -54,8 +54,8 @@ impl Member {
 
     /// Like [`Member::start_with_isolation`], with TLS or SASL. A failed login or certificate check fails the
     /// call that waits, and [`Security::last_failure`] names its cause. The next call tries again.
-    pub fn start_secured<R: Runtime>(
-        runtime: &R,
+    pub fn start_secured(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         security: Security,
         consumer: ConsumerConfig,
@@ -63,6 +63,7 @@ impl Member {
         isolation: IsolationLevel,
     ) -> Result<Member, GroupConfigError> {
         group.check()?;
+        let runtime = runtime.to_client_runtime();
         let (commands, command_rx) = mpsc::channel(1);
         let task = task::run(runtime.clone(), cluster, security, consumer, group, isolation, command_rx);
         runtime.spawn_detached("member", task);

@@ -17,11 +17,11 @@ use crate::consumer::{
     ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, IsolationLevel, Reset, Start,
 };
 use crate::coordinator::parse_find_coordinator;
+use crate::environment::ClientRuntime;
 use crate::error::CallError;
 use crate::security::Security;
 use model::time::{Duration, Instant};
 use protocol::{ErrorCode, Request};
-use runtime::Runtime;
 use std::collections::{BTreeSet, VecDeque};
 use tokio::sync::{mpsc, oneshot};
 
@@ -40,8 +40,8 @@ enum TaskResponse {
 }
 
 /// The input that woke the task.
-enum Step<R: Runtime> {
-    Event(crate::cluster::Event<R, TaskResponse>),
+enum Step {
+    Event(crate::cluster::Event<TaskResponse>),
     Command(Option<Command>),
     Read(Result<Vec<Consumed>, ConsumeError>),
     Time,
@@ -55,12 +55,12 @@ struct Poll {
     polled: oneshot::Sender<Result<Polled, MemberError>>,
 }
 
-struct Task<R: Runtime> {
-    runtime: R,
+struct Task {
+    runtime: ClientRuntime,
     /// Connections for the coordinator and for the group leader's metadata. The consumer has its own, because
     /// a broker responds in order and may delay a fetch or a join for a long time.
-    cluster: Cluster<R, TaskResponse>,
-    reader: Consumer<R>,
+    cluster: Cluster<TaskResponse>,
+    reader: Consumer,
     core: Membership,
     reset: Reset,
     /// The partitions assigned to `reader`.
@@ -79,8 +79,8 @@ struct Task<R: Runtime> {
     processed_until: Instant,
 }
 
-pub(super) async fn run<R: Runtime>(
-    runtime: R,
+pub(super) async fn run(
+    runtime: ClientRuntime,
     cluster: ClusterConfig,
     security: Security,
     consumer: ConsumerConfig,
@@ -124,7 +124,7 @@ pub(super) async fn run<R: Runtime>(
     }
 }
 
-impl<R: Runtime> Task<R> {
+impl Task {
     /// Does all work that is possible now. Returns true once the member has finished leaving.
     fn run_once(&mut self) -> bool {
         let (now, random) = (self.runtime.now(), self.runtime.draw());
@@ -400,7 +400,7 @@ impl<R: Runtime> Task<R> {
         true
     }
 
-    async fn step(&mut self, commands: &mut mpsc::Receiver<Command>) -> Step<R> {
+    async fn step(&mut self, commands: &mut mpsc::Receiver<Command>) -> Step {
         let wake = self.wake();
         let reads = self.poll.as_ref().filter(|poll| poll.reads && self.core.may_return_records());
         let reads = reads.map(|poll| poll.deadline);

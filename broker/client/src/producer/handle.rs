@@ -4,8 +4,8 @@ use super::config::{ProducerConfig, ProducerConfigError};
 use super::record::{Cause, Delivered, Record, Undelivered};
 use super::task;
 use crate::cluster::ClusterConfig;
+use crate::environment::ToClientRuntime;
 use crate::security::Security;
-use runtime::Runtime;
 use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -32,8 +32,8 @@ pub struct Delivery(oneshot::Receiver<Result<Delivered, Undelivered>>);
 
 impl Producer {
     /// Validates the configuration and starts the producer's task. It connects when the first record is sent.
-    pub fn start<R: Runtime>(
-        runtime: &R,
+    pub fn start(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         config: ProducerConfig,
     ) -> Result<Producer, ProducerConfigError> {
@@ -42,13 +42,14 @@ impl Producer {
 
     /// Like [`Producer::start`], with TLS or SASL. After a failed login or certificate check, all pending and
     /// later records fail with [`Cause::Refused`], which names the cause.
-    pub fn start_secured<R: Runtime>(
-        runtime: &R,
+    pub fn start_secured(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         security: Security,
         config: ProducerConfig,
     ) -> Result<Producer, ProducerConfigError> {
         config.check()?;
+        let runtime = runtime.to_client_runtime();
         let (commands, command_rx) = mpsc::channel(COMMANDS_MAX);
         runtime.spawn_detached("producer", task::run(runtime.clone(), cluster, security, config, command_rx));
         Ok(Producer { commands })

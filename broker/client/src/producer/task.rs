@@ -12,14 +12,15 @@ use super::retry_policy::Attempt;
 use super::transaction::CoordinatorResponse;
 use crate::broker_rotation::BrokerRotation;
 use crate::cluster::{Cluster, ClusterConfig, Peer};
+use crate::environment::ClientRuntime;
 use crate::error::CallError;
 use crate::security::Security;
+use crate::timer::Timer;
 use model::ProducerId;
 use model::time::Instant;
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use protocol::messages::produce::ProduceResponse;
-use runtime::Runtime;
 use std::collections::BTreeMap;
 use tokio::sync::{mpsc, oneshot};
 
@@ -38,15 +39,16 @@ pub(super) enum TaskResponse {
 }
 
 /// The input that woke the task.
-pub(super) enum Step<R: Runtime> {
-    Event(crate::cluster::Event<R, TaskResponse>),
+pub(super) enum Step {
+    Event(crate::cluster::Event<TaskResponse>),
     Command(Option<Command>),
     Time,
 }
 
-pub(super) struct Task<R: Runtime> {
-    runtime: R,
-    pub(super) cluster: Cluster<R, TaskResponse>,
+pub(super) struct Task {
+    runtime: ClientRuntime,
+    timer: Timer,
+    pub(super) cluster: Cluster<TaskResponse>,
     pub(super) core: Core,
     /// For a transactional producer, its ID and the highest Produce version of its transaction protocol.
     pub(super) transaction: Option<(String, i16)>,
@@ -66,8 +68,8 @@ pub(super) struct Task<R: Runtime> {
     rejection: Option<Cause>,
 }
 
-pub(super) async fn run<R: Runtime>(
-    runtime: R,
+pub(super) async fn run(
+    runtime: ClientRuntime,
     cluster: ClusterConfig,
     security: Security,
     config: ProducerConfig,
@@ -96,10 +98,16 @@ pub(super) async fn run<R: Runtime>(
     }
 }
 
-impl<R: Runtime> Task<R> {
-    pub(super) fn new(runtime: R, cluster: ClusterConfig, security: Security, core: Core) -> Task<R> {
+impl Task {
+    pub(super) fn new(
+        runtime: ClientRuntime,
+        cluster: ClusterConfig,
+        security: Security,
+        core: Core,
+    ) -> Task {
         Task {
             cluster: Cluster::secured(runtime.clone(), cluster, security),
+            timer: runtime.timer(),
             runtime,
             core,
             transaction: None,
@@ -170,15 +178,14 @@ impl<R: Runtime> Task<R> {
         &mut self,
         commands: &mut mpsc::Receiver<Command>,
         deadline: Option<Instant>,
-    ) -> Step<R> {
+    ) -> Step {
         let (has_buffer_space, wake) =
             (self.has_buffer_space(), self.wake().into_iter().chain(deadline).min());
-        let sleep = self.runtime.clone();
         tokio::select! {
             biased;
             event = self.cluster.event() => Step::Event(event),
             command = commands.recv(), if has_buffer_space => Step::Command(command),
-            () = sleep_until(&sleep, wake) => Step::Time,
+            () = self.timer.sleep_until(wake) => Step::Time,
         }
     }
 
@@ -327,13 +334,6 @@ pub(super) fn permanent_send_error(error: &CallError) -> Option<ErrorCode> {
         CallError::Unspoken => Some(ErrorCode::UnsupportedVersion),
         CallError::Encode(_) => Some(ErrorCode::InvalidRequest),
         _ => None,
-    }
-}
-
-async fn sleep_until<R: Runtime>(runtime: &R, wake: Option<Instant>) {
-    match wake {
-        Some(wake) => runtime.sleep_until(wake).await,
-        None => std::future::pending().await,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::{Command, Core, Security, Task, oneshot};
 use crate::ClusterConfig;
+use crate::ToClientRuntime;
 use crate::endpoint::Endpoint;
 use crate::mock_runtime::{self, MockHost};
 use crate::producer::{Producer, ProducerConfig, Record};
@@ -97,7 +98,8 @@ fn timer_that_expires_before_the_wait_begins_still_wakes_the_task() {
         let cluster = ClusterConfig::new(Endpoint::parse_list(&at(1)).unwrap(), "test");
         let config = ProducerConfig::default();
         let later = runtime.now() + config.delivery_timeout * 2;
-        let mut task = Task::new(runtime.clone(), cluster, Security::default(), Core::new(config));
+        let mut task =
+            Task::new(runtime.to_client_runtime(), cluster, Security::default(), Core::new(config));
         let record = Record { topic: "t".into(), ..Record::default() };
         task.command(Command::Send { record, outcome: oneshot::channel().0 });
         task.tick(task.moment());

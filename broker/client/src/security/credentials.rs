@@ -2,9 +2,9 @@
 
 use super::token::TokenSource;
 use super::{Lookup, OpenError, SecurityConfigError, setting};
+use crate::environment::ClientRuntime;
 use crate::http::basic_authorization;
 use model::security::{SaslMechanism, Secret};
-use runtime::Runtime;
 use sasl::scram::SaltedPassword;
 use sasl::{ClientCredentials, JaasConfig, LoginModule, Random, SaslClient};
 use sync::Snapshot;
@@ -20,8 +20,8 @@ pub(super) enum Credentials {
 
 impl Credentials {
     /// `jaas_file` is the section of a JAAS file, which applies if `sasl.jaas.config` is not set.
-    pub(super) async fn load<R: Runtime>(
-        runtime: &R,
+    pub(super) async fn load(
+        runtime: &ClientRuntime,
         lookup: &Lookup<'_>,
         jaas_file: Option<&JaasConfig>,
     ) -> Result<Credentials, SecurityConfigError> {
@@ -75,7 +75,7 @@ impl Credentials {
     }
 
     /// Starts an exchange, and returns it with its first message.
-    pub(super) async fn start<R: Runtime>(&self, runtime: &R) -> Result<(SaslClient, Vec<u8>), OpenError> {
+    pub(super) async fn start(&self, runtime: &ClientRuntime) -> Result<(SaslClient, Vec<u8>), OpenError> {
         match self {
             Credentials::Password { credentials, salted } => {
                 let (mut client, message) = SaslClient::start(credentials, &random(runtime));
@@ -91,7 +91,7 @@ impl Credentials {
         }
     }
 
-    pub(super) async fn http_authorization<R: Runtime>(&self, runtime: &R) -> Result<Secret, OpenError> {
+    pub(super) async fn http_authorization(&self, runtime: &ClientRuntime) -> Result<Secret, OpenError> {
         let bearer = |token: &Secret| Secret::new(format!("Bearer {}", token.expose()));
         Ok(match self {
             Credentials::Token(source) => bearer(&source.token(runtime).await?),
@@ -121,7 +121,7 @@ impl Credentials {
 }
 
 /// Random bytes for one nonce or salt.
-pub(crate) fn random(runtime: &impl Runtime) -> Random {
+pub(crate) fn random(runtime: &ClientRuntime) -> Random {
     let mut random = Random::default();
     random.chunks_mut(8).for_each(|chunk| chunk.copy_from_slice(&runtime.draw().to_le_bytes()));
     random

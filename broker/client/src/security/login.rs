@@ -3,6 +3,7 @@
 //! Both requests have version 1, which Kafka supports since 2.2, so no ApiVersions precedes them.
 
 use super::{OpenError, Security};
+use crate::environment::ClientRuntime;
 use bytes::Bytes;
 use model::security::SaslMechanism;
 use model::text::escape;
@@ -10,7 +11,6 @@ use model::time::{Duration, Instant};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ErrorCode, Frame, Request};
-use runtime::Runtime;
 use sasl::ClientStep;
 
 const VERSION: i16 = 1;
@@ -32,8 +32,8 @@ pub(crate) trait Transport: Send {
 }
 
 /// Logs in, if `security` has credentials. Returns the time at which to log in again, if the session expires.
-pub(crate) async fn log_in<R: Runtime>(
-    runtime: &R,
+pub(crate) async fn log_in(
+    runtime: &ClientRuntime,
     security: &Security,
     client_id: &str,
     transport: &mut impl Transport,

@@ -2,12 +2,12 @@
 //! (RFC 6749, section 4.4; KIP-768).
 
 use super::{Lookup, OpenError, SecurityConfigError, setting};
+use crate::environment::ClientRuntime;
 use crate::http::{HttpEndpoint, HttpError};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use model::security::Secret;
 use model::time::{Duration, Instant};
-use runtime::Runtime;
 use serde_json::Value;
 use sync::Snapshot;
 
@@ -45,8 +45,8 @@ struct Token {
 
 impl TokenSource {
     /// `options` are those of the JAAS entry. As in Kafka, its `ssl.*` options apply to the OAuth server.
-    pub(super) async fn load<R: Runtime>(
-        runtime: &R,
+    pub(super) async fn load(
+        runtime: &ClientRuntime,
         lookup: &Lookup<'_>,
         options: &Lookup<'_>,
     ) -> Result<TokenSource, SecurityConfigError> {
@@ -99,7 +99,7 @@ impl TokenSource {
     }
 
     /// The token for a login that starts now.
-    pub(super) async fn token<R: Runtime>(&self, runtime: &R) -> Result<Secret, OpenError> {
+    pub(super) async fn token(&self, runtime: &ClientRuntime) -> Result<Secret, OpenError> {
         match self {
             TokenSource::Server(server) => server.token(runtime).await,
             TokenSource::File(path) => {
@@ -120,7 +120,7 @@ impl TokenSource {
 }
 
 impl OAuthServer {
-    async fn token<R: Runtime>(&self, runtime: &R) -> Result<Secret, OpenError> {
+    async fn token(&self, runtime: &ClientRuntime) -> Result<Secret, OpenError> {
         let cached = self.cached.load();
         if let Some(token) = cached.as_ref().as_ref().filter(|token| runtime.now() < token.refresh_at) {
             return Ok(token.value.clone());
@@ -136,7 +136,7 @@ impl OAuthServer {
         }
     }
 
-    async fn request<R: Runtime>(&self, runtime: &R) -> Result<Token, OpenError> {
+    async fn request(&self, runtime: &ClientRuntime) -> Result<Token, OpenError> {
         let sent_at = runtime.now();
         let deadline = sent_at + REQUEST_TIMEOUT;
         let message =

@@ -1,10 +1,10 @@
 //! One broker: its log directories, its replicas and its configs.
 
 use super::{Counts, LIST, all_log_dirs, disk_usage, disk_warning, state};
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
 use client::admin::{
-    AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, DirectoryMove,
+    Admin, AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, DirectoryMove,
     LogDirDescription,
 };
 use futures_util::future::join;
@@ -98,7 +98,7 @@ pub(super) async fn configs(cx: Context, paging: Paging, Path(id): Path<i32>) ->
     Ok(partial::warn(page, "configs", error.as_ref().map(|error| (&id, error))))
 }
 
-async fn find(admin: &mut SessionAdmin, id: i32) -> Result<BrokerDescription> {
+async fn find(admin: &mut Admin, id: i32) -> Result<BrokerDescription> {
     let broker = admin.brokers().await?.into_iter().find(|broker| broker.id == id);
     broker.ok_or_else(|| PageError::not_found(format!("Broker {id} is not registered.")))
 }

@@ -4,10 +4,10 @@ mod detail;
 mod list;
 mod quorum;
 
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
 use client::admin::{
-    BrokerDescription, DiskState, LogDirDescription, LogDirDescriptions, Moves, TopicDescription,
+    Admin, BrokerDescription, DiskState, LogDirDescription, LogDirDescriptions, Moves, TopicDescription,
 };
 
 const LIST: &str = "/console/brokers";
@@ -69,7 +69,7 @@ fn disk_warning(directory: &LogDirDescription) -> Option<(&'static str, &'static
 }
 
 /// The log directories of the live brokers, and of the fenced ones that respond.
-async fn all_log_dirs(admin: &mut SessionAdmin) -> Result<LogDirDescriptions> {
+async fn all_log_dirs(admin: &mut Admin) -> Result<LogDirDescriptions> {
     let mut all = admin.fenced_log_dirs(None, partial::FENCED_TIMEOUT).await;
     all.retain(|_, directories| directories.is_ok());
     all.extend(admin.describe_log_dirs(None).await?);

@@ -1,9 +1,9 @@
 //! One group: its lag in each partition, its members, and its deletion.
 
 use super::{DELETE, GroupId, LIST, MEMBERS, RESET, lag, share, tone};
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
-use client::admin::{GroupDescription, GroupLag, GroupMember, PartitionLag, TopicPartition};
+use client::admin::{Admin, GroupDescription, GroupLag, GroupMember, PartitionLag, TopicPartition};
 use model::CollectByInsert;
 use std::collections::BTreeMap;
 
@@ -84,7 +84,7 @@ pub(super) fn frame(group: &GroupDescription, content: &impl Template, shows_mem
 
 /// Describes a group. For a type that the client cannot describe, the result has only what ListGroups
 /// reports.
-pub(super) async fn describe(admin: &mut SessionAdmin, id: &str) -> Result<GroupDescription> {
+pub(super) async fn describe(admin: &mut Admin, id: &str) -> Result<GroupDescription> {
     match admin.describe_group(id).await {
         Err(error) if error.is_unknown_group() => {}
         described => return Ok(described?),

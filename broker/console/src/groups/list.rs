@@ -1,9 +1,9 @@
 //! The list of groups, with the state and the lag of each.
 
 use super::{lag, tone};
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
-use client::admin::{GroupLag, GroupListing};
+use client::admin::{Admin, GroupLag, GroupListing};
 use model::CollectByInsert;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,7 +63,7 @@ pub(super) async fn show(cx: Context, paging: Paging, Query(choices): Query<Choi
     Ok(partial::warn(page, "groups", &list.failed_brokers))
 }
 
-async fn add_lags(admin: &mut SessionAdmin, rows: &mut [Row]) -> Result<()> {
+async fn add_lags(admin: &mut Admin, rows: &mut [Row]) -> Result<()> {
     let groups: Vec<GroupListing> = rows.iter().map(|row| row.group.clone()).collect();
     let mut lags = admin.listed_lags(&groups, None).await?;
     for row in rows {
@@ -73,7 +73,7 @@ async fn add_lags(admin: &mut SessionAdmin, rows: &mut [Row]) -> Result<()> {
     Ok(())
 }
 
-async fn add_members(admin: &mut SessionAdmin, rows: &mut [Row]) -> Result<()> {
+async fn add_members(admin: &mut Admin, rows: &mut [Row]) -> Result<()> {
     let active = rows.iter().filter(|row| !row.group.is_empty());
     let ids: Vec<String> = active.map(|row| row.group.id.clone()).collect();
     let described = admin.describe_groups(&ids).await?;

@@ -4,9 +4,9 @@
 use super::detail::{describe, warn_of_members};
 use super::reset_form::{self, ResetForm, TARGETS};
 use super::{GroupId, LIST};
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
-use client::admin::{GroupDescription, OffsetChange};
+use client::admin::{Admin, GroupDescription, OffsetChange};
 
 #[derive(Template)]
 #[template(path = "groups/reset.html")]
@@ -53,11 +53,7 @@ pub(super) async fn preview(
     })
 }
 
-async fn plan(
-    admin: &mut SessionAdmin,
-    group: &GroupDescription,
-    form: &ResetForm,
-) -> Result<Vec<OffsetChange>> {
+async fn plan(admin: &mut Admin, group: &GroupDescription, form: &ResetForm) -> Result<Vec<OffsetChange>> {
     let selections = form.selections().map_err(PageError::bad_request)?;
     let target = form.target().map_err(PageError::bad_request)?;
     let changes = match group.is_share() {

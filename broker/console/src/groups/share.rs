@@ -1,9 +1,8 @@
 //! The page of a share group: its start offset, lag and records in flight in each partition.
 
 use super::detail::frame;
-use crate::partial::SessionAdmin;
 use crate::prelude::*;
-use client::admin::{GroupDescription, ShareOffset, TopicPartition};
+use client::admin::{Admin, GroupDescription, ShareOffset, TopicPartition};
 use http::inspection::PartitionInFlight;
 use model::CollectByInsert;
 use std::collections::BTreeMap;
@@ -31,7 +30,7 @@ struct DeadLetters {
 
 pub(super) async fn show(
     cx: &Context,
-    admin: &mut SessionAdmin,
+    admin: &mut Admin,
     group: &GroupDescription,
     paging: &Paging,
 ) -> Result<Page> {
@@ -69,7 +68,7 @@ pub(super) async fn show(
 }
 
 /// `None` if the group has no dead-letter topic, or if its configs cannot be described.
-async fn dead_letters(cx: &Context, admin: &mut SessionAdmin, group: &str) -> Result<Option<DeadLetters>> {
+async fn dead_letters(cx: &Context, admin: &mut Admin, group: &str) -> Result<Option<DeadLetters>> {
     let Ok(Some(topic)) = admin.dead_letter_topic(group).await else { return Ok(None) };
     let problems = admin.dead_letter_problems(&topic).await;
     let counted = cx.session.node().inspection().dropped_dead_letters(cx.session.identity(), group).await?;

@@ -2,9 +2,11 @@
 
 use super::plan_form::{self, Goal, Move, PlanForm};
 use super::{LIST, PLAN};
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
-use client::admin::{AdminError, Assignment, PlanFacts, TopicDescription, TopicPartition, assignment_of};
+use client::admin::{
+    Admin, AdminError, Assignment, PlanFacts, TopicDescription, TopicPartition, assignment_of,
+};
 use futures_util::future::join;
 use model::CollectByInsert;
 use std::collections::BTreeMap;
@@ -89,7 +91,7 @@ async fn plan(cx: &Context, form: &PlanForm, paging: &Paging) -> Result<Preview>
 
 /// The replicas of the named topics, or of all. Fails during a reassignment of one of them, because a
 /// partition then lists its old and its new replicas.
-async fn settled_assignment(admin: &mut SessionAdmin, names: &[String]) -> Result<Assignment> {
+async fn settled_assignment(admin: &mut Admin, names: &[String]) -> Result<Assignment> {
     let mut topics: Vec<TopicDescription> = if names.is_empty() { admin.topics().await? } else { Vec::new() };
     for (name, topic) in admin.topics_named(names).await? {
         topics.push(topic.map_err(|error| match error.is_unknown_topic() {

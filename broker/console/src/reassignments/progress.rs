@@ -1,9 +1,9 @@
 //! The reassignments in progress, their cancellation, and the throttle that outlasts them.
 
 use super::{CANCEL, LIST, PLAN};
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
-use client::admin::{AdminError, ConfigResource, CopyProgress, Reassignment, TopicPartition};
+use client::admin::{Admin, AdminError, ConfigResource, CopyProgress, Reassignment, TopicPartition};
 
 /// The broker config that limits the rate at which new replicas copy.
 const THROTTLE: &str = "follower.replication.throttled.rate";
@@ -50,7 +50,7 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
     Ok(if is_idle { page } else { page.danger("Cancel all", CANCEL) }.action("Plan a reassignment", PLAN))
 }
 
-async fn throttle(admin: &mut SessionAdmin) -> Result<Option<u64>, AdminError> {
+async fn throttle(admin: &mut Admin) -> Result<Option<u64>, AdminError> {
     let mut rates = Vec::new();
     for broker in admin.live_brokers().await? {
         let configs = admin.describe_configs(&ConfigResource::Broker(broker)).await.unwrap_or_default();
@@ -97,7 +97,7 @@ pub(super) async fn remove_throttle(cx: Context) -> Result<Redirect> {
 }
 
 impl Selection {
-    async fn in_progress(&self, admin: &mut SessionAdmin) -> Result<Vec<TopicPartition>> {
+    async fn in_progress(&self, admin: &mut Admin) -> Result<Vec<TopicPartition>> {
         let is_selected = |at: &TopicPartition| {
             self.topic.as_ref().is_none_or(|topic| *topic == at.topic)
                 && self.partition.is_none_or(|partition| partition == at.partition)

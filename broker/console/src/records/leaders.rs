@@ -6,7 +6,6 @@ use super::search::{Fetch, FetchError, Fetched, Source};
 use crate::prelude::*;
 use client::consumer::AbortedTransactions;
 use client::{Link, single};
-use http::SessionRuntime;
 use model::time::{Duration, Instant};
 use model::{CollectByInsert, Offset, PartitionIndex, ProducerId, TopicId};
 use protocol::messages::fetch::FetchRequest;
@@ -35,7 +34,7 @@ pub(super) struct Leaders {
     topic: single::Topic,
     leaders: BTreeMap<i32, i32>,
     /// A broker that has failed once is not tried again.
-    links: BTreeMap<i32, Result<Link<SessionRuntime>, String>>,
+    links: BTreeMap<i32, Result<Link, String>>,
 }
 
 impl Leaders {
@@ -132,7 +131,7 @@ impl Leaders {
             None => self.cx.link(broker).await.map_err(|why| why.message),
         };
         let response = match &mut link {
-            Ok(link) => match link.call(&self.cx.session.runtime(), request, RESPONSE_TIMEOUT).await {
+            Ok(link) => match link.call(request, RESPONSE_TIMEOUT).await {
                 Some(response) => response.map_err(|why| format!("Broker {broker} did not respond: {why}.")),
                 None => Err(format!("Broker {broker} does not support the request.")),
             },

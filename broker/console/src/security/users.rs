@@ -2,7 +2,6 @@
 
 use crate::prelude::*;
 use client::admin::{Admin, ScramUser};
-use http::SessionRuntime;
 use model::security::{KafkaPrincipal, ScramMechanism, Secret};
 
 const LIST: &str = "/console/users";
@@ -148,7 +147,7 @@ async fn delete(cx: Context, Query(Named { name }): Query<Named>) -> Result<Redi
 
 /// Each mechanism takes its own request. If the user changes itself, one of them ends its login, and the
 /// others must still be sent.
-async fn uninterrupted_admin(cx: &Context) -> Result<Admin<SessionRuntime>> {
+async fn uninterrupted_admin(cx: &Context) -> Result<Admin> {
     let session = cx.session.outlasting_login();
     Ok(Admin::connect(session.runtime(), session.cluster_config(CLIENT_ID)).await?)
 }

@@ -3,7 +3,6 @@
 use super::name_of;
 use crate::prelude::*;
 use client::admin::{Admin, OffsetRange, TopicPartition};
-use http::SessionRuntime;
 use model::CollectByInsert;
 use protocol::messages::describe_log_dirs::{DescribableLogDirTopic, DescribeLogDirsRequest};
 use protocol::messages::metadata::MetadataResponseTopic;
@@ -16,11 +15,7 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    pub async fn of(
-        cx: &Context,
-        admin: &mut Admin<SessionRuntime>,
-        topics: &[MetadataResponseTopic],
-    ) -> Result<Usage> {
+    pub async fn of(cx: &Context, admin: &mut Admin, topics: &[MetadataResponseTopic]) -> Result<Usage> {
         let (offsets, bytes) = tokio::join!(biased; offsets(admin, topics), sizes(cx, topics));
         Ok(Usage { offsets: offsets?, bytes })
     }
@@ -43,7 +38,7 @@ impl Usage {
 }
 
 pub(super) async fn offsets(
-    admin: &mut Admin<SessionRuntime>,
+    admin: &mut Admin,
     topics: &[MetadataResponseTopic],
 ) -> Result<BTreeMap<TopicPartition, OffsetRange>> {
     let led: Vec<TopicPartition> = leaders(topics).into_keys().collect();

@@ -3,9 +3,9 @@
 //! A broker does not know a group's isolation level. A group whose committed offset is past a transaction's
 //! first offset reads uncommitted records. Any other group waits there if it is `read_committed`.
 
-use crate::partial::{self, SessionAdmin};
+use crate::partial;
 use crate::prelude::*;
-use client::admin::{AdminError, OffsetSpec, TopicPartition};
+use client::admin::{Admin, AdminError, OffsetSpec, TopicPartition};
 use std::collections::BTreeMap;
 
 /// The number of groups that a row names.
@@ -43,7 +43,7 @@ enum Start {
 /// Looks up the open transaction of a producer in `partitions`.
 pub(super) async fn find(
     cx: &Context,
-    admin: &mut SessionAdmin,
+    admin: &mut Admin,
     producer_id: i64,
     partitions: &[TopicPartition],
 ) -> Result<Held> {
@@ -66,7 +66,7 @@ pub(super) async fn find(
 
 impl Held {
     /// Returns whether all coordinators have responded.
-    async fn add_groups(&mut self, admin: &mut SessionAdmin) -> Result<bool, AdminError> {
+    async fn add_groups(&mut self, admin: &mut Admin) -> Result<bool, AdminError> {
         let list = admin.list_groups().await?;
         let ids: Vec<String> = list.groups.into_iter().map(|group| group.id).collect();
         let mut is_complete = list.failed_brokers.is_empty();

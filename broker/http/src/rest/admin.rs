@@ -4,7 +4,7 @@ use super::{CLIENT_ID, error};
 use crate::error::ApiError;
 use crate::session::Session;
 use crate::session_runtime::SessionRuntime;
-use client::{Endpoint, Link, single};
+use client::{ClientRuntime, Endpoint, Link, single};
 use model::time::Duration;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -13,7 +13,6 @@ use protocol::messages::metadata::{
     MetadataRequest, MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
 };
 use protocol::{ErrorCode, Request};
-use runtime::Runtime;
 
 /// The time that the active controller has for a change, in milliseconds.
 pub(super) const CHANGE_TIMEOUT_MS: i32 = 25_000;
@@ -31,8 +30,8 @@ pub(super) const BROKER_RESOURCE: i8 = 4;
 
 /// A connection to a broker, by default this node.
 pub(super) struct Admin {
-    runtime: SessionRuntime,
-    link: Link<SessionRuntime>,
+    runtime: ClientRuntime,
+    link: Link,
 }
 
 impl Admin {
@@ -49,7 +48,7 @@ impl Admin {
     }
 
     pub async fn call<Q: Request>(&mut self, request: &Q) -> Result<Q::Response, ApiError> {
-        match self.link.call(&self.runtime, request, REQUEST_TIMEOUT).await {
+        match self.link.call(request, REQUEST_TIMEOUT).await {
             Some(Err(cause @ client::CallError::Encode(_))) => Err(error::bad_request(cause)),
             Some(response) => response.map_err(error::retriable),
             None => Err(ApiError::coded(503, "This node is not a broker.")),

@@ -3,7 +3,6 @@
 use super::{CLIENT_ID, error};
 use crate::error::ApiError;
 use crate::session::Session;
-use crate::session_runtime::SessionRuntime;
 use client::ClusterConfig;
 use client::consumer::{Consumer, ConsumerConfig, IsolationLevel, Reset, Start};
 use model::time::Duration;
@@ -19,7 +18,7 @@ const METADATA_AGE_MAX: Duration = Duration::from_secs(10);
 /// The time to wait for a partition's leader.
 pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(super) type Reader = Consumer<SessionRuntime>;
+pub(super) type Reader = Consumer;
 
 /// Reading never creates a topic.
 pub(super) fn cluster_config(session: &Session) -> ClusterConfig {

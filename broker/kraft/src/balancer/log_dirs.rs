@@ -39,7 +39,7 @@ pub(super) struct LogDirClient<R: Runtime> {
     client_id: String,
     security: NodeSecurity,
     /// The connections that stay open while moves run. Size limit: the registered brokers.
-    links: BTreeMap<BrokerId, NodeClient<R>>,
+    links: BTreeMap<BrokerId, NodeClient>,
     next_warning: Instant,
 }
 

@@ -60,7 +60,7 @@ pub fn checker<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &NodeSec
 }
 
 /// Returns the queries that the broker confirms.
-async fn query_broker<R: Runtime>(mut link: NodeClient<R>, queries: Vec<OpenLogQuery>) -> Vec<OpenLogQuery> {
+async fn query_broker(mut link: NodeClient, queries: Vec<OpenLogQuery>) -> Vec<OpenLogQuery> {
     let request = request(&queries);
     match link.call(VERSIONS, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await {
         Ok((_, response)) => confirmed(queries, &response),

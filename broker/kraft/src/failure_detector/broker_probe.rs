@@ -43,7 +43,7 @@ pub(super) struct Probe<R: Runtime> {
     /// The time that is added to the limits on its silence.
     pub(super) allowance: Duration,
     pub(super) metadata: Handle,
-    pub(super) link: NodeClient<R>,
+    pub(super) link: NodeClient,
 }
 
 impl<R: Runtime> Probe<R> {

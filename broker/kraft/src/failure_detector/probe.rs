@@ -45,17 +45,17 @@ pub(crate) fn is_late(now: Instant, deadline: Instant) -> bool {
 }
 
 /// The deadline of a probe that starts now.
-pub(crate) fn probe_deadline<R: Runtime>(link: &NodeClient<R>) -> Instant {
+pub(crate) fn probe_deadline(link: &NodeClient) -> Instant {
     link.deadline(probe_timeout(link))
 }
 
 /// With TLS, a probe takes three round trips instead of two.
-fn probe_timeout<R: Runtime>(link: &NodeClient<R>) -> Duration {
+fn probe_timeout(link: &NodeClient) -> Duration {
     if link.uses_tls() { PROBE_TIMEOUT * 3 / 2 } else { PROBE_TIMEOUT }
 }
 
 /// Probes the node until there is a result.
-pub(crate) async fn probe_node<R: Runtime>(rt: &R, link: &mut NodeClient<R>) -> ProbeResult {
+pub(crate) async fn probe_node<R: Runtime>(rt: &R, link: &mut NodeClient) -> ProbeResult {
     let (mut broken, mut timeouts) = (0, 0);
     loop {
         let sent_at = rt.now();

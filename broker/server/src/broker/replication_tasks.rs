@@ -68,7 +68,7 @@ impl<R: Runtime> Startup<R> {
         from_shards.into_iter().for_each(|outputs| self.start_dir_tasks(context, epoch.clone(), outputs));
     }
 
-    fn channel(&self, purpose: &str) -> ControllerChannel<R> {
+    fn channel(&self, purpose: &str) -> ControllerChannel {
         let (me, MetadataTasks { handle, members, .. }) = (self.settings.node_id, &self.metadata);
         ControllerChannel::new(self.rt.clone(), me, handle.clone(), members, format!("broker-{me}-{purpose}"))
     }

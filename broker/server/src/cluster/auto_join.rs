@@ -39,7 +39,7 @@ pub struct AutoJoin<R: Runtime> {
     timeout: Duration,
     local: LocalReplica,
     metadata: Handle,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
 }
 
 impl<R: Runtime> AutoJoin<R> {

@@ -76,7 +76,7 @@ pub struct Lifecycle<R: Runtime> {
     published: Arc<Snapshot<ClusterImage>>,
     /// Whether the quorum has at most one voter.
     alone: bool,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
     dirs: Arc<LogDirs>,
     image_changed: Arc<Notify>,
     /// The offline and the cordoned directories of the last heartbeat.

@@ -1,45 +1,46 @@
 //! Channel to the active controller, which may be this node or another.
 
+use client::{ClientRuntime, ToClientRuntime};
 use kraft::known_history::Mismatch;
 use kraft::node_client::NodeClient;
 use kraft::{Handle, QuorumMembers};
 use model::BrokerId;
-use runtime::Runtime;
 
 /// Where to send a request for the active controller.
-pub enum ControllerTarget<'a, R: Runtime> {
+pub enum ControllerTarget<'a> {
     /// This node is the active controller.
     Local(&'a Handle),
     /// The active controller is another node.
-    Remote(&'a mut NodeClient<R>),
+    Remote(&'a mut NodeClient),
 }
 
 /// Finds the active controller, and keeps the connection to the last one.
-pub struct ControllerChannel<R: Runtime> {
-    rt: R,
+pub struct ControllerChannel {
+    rt: ClientRuntime,
     me: BrokerId,
     metadata: Handle,
     members: QuorumMembers,
     client_id: String,
-    link: Option<(BrokerId, NodeClient<R>)>,
+    link: Option<(BrokerId, NodeClient)>,
     /// Number of failed requests while this node may not know the leader. Selects the voter to try.
     attempts: usize,
 }
 
-impl<R: Runtime> ControllerChannel<R> {
+impl ControllerChannel {
     /// Creates an unconnected channel that sends `client_id` in its requests.
     pub fn new(
-        rt: R,
+        rt: impl ToClientRuntime,
         me: BrokerId,
         metadata: Handle,
         replicas: &QuorumMembers,
         client_id: String,
-    ) -> ControllerChannel<R> {
+    ) -> ControllerChannel {
+        let rt = rt.to_client_runtime();
         ControllerChannel { rt, me, metadata, members: replicas.clone(), client_id, link: None, attempts: 0 }
     }
 
     /// The active controller; `None` while this node knows of none.
-    pub fn controller(&mut self) -> Option<ControllerTarget<'_, R>> {
+    pub fn controller(&mut self) -> Option<ControllerTarget<'_>> {
         let leader = self.select_target()?;
         if leader == self.me {
             return Some(ControllerTarget::Local(&self.metadata));

@@ -37,7 +37,7 @@ pub struct ControllerRegistrar<R: Runtime> {
     registration: ControllerRegistration,
     published: Arc<Snapshot<ClusterImage>>,
     security_image: Arc<SecurityImage>,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
     metadata: Handle,
     members: QuorumMembers,
 }

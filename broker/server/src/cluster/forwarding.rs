@@ -130,12 +130,12 @@ impl Forwarder {
 struct NodeForwarder<R: Runtime> {
     rt: R,
     members: QuorumMembers,
-    link: Option<NodeClient<R>>,
+    link: Option<NodeClient>,
     metadata: Handle,
 }
 
 impl<R: Runtime> NodeForwarder<R> {
-    fn link_to(&mut self, to: BrokerId) -> Option<&mut NodeClient<R>> {
+    fn link_to(&mut self, to: BrokerId) -> Option<&mut NodeClient> {
         let at = self.members.endpoint(to)?;
         self.link.take_if(|link| *link.to() != at);
         let (rt, members) = (&self.rt, &self.members);
@@ -160,8 +160,8 @@ impl<R: Runtime> NodeForwarder<R> {
                 ready = link.ready(ready_by) => match ready {
                     Ok(()) => {
                         let succeeded = leader_changed(&rt, &metadata, to);
-                        let put = async |link: &mut NodeClient<R>| send(link, request, deadline).await;
-                        let committed = async |link: &mut NodeClient<R>| committed(link, deadline).await;
+                        let put = async |link: &mut NodeClient| send(link, request, deadline).await;
+                        let committed = async |link: &mut NodeClient| committed(link, deadline).await;
                         tokio::select! { biased;
                             () = reply.closed() => continue,
                             forwarded = exchange(link, changes_metadata, put, committed, succeeded) => forwarded,
@@ -210,11 +210,7 @@ async fn leader_changed<R: Runtime>(rt: &R, metadata: &Handle, before: BrokerId)
     }
 }
 
-async fn send<R: Runtime>(
-    link: &mut NodeClient<R>,
-    request: ControllerRequest,
-    deadline: Instant,
-) -> ForwardResult {
+async fn send(link: &mut NodeClient, request: ControllerRequest, deadline: Instant) -> ForwardResult {
     let deadline = deadline.min(link.deadline(REQUEST_TIMEOUT));
     let sent = match request {
         ControllerRequest::EnvelopeFor(needed, _) if !link.has(needed) => return ForwardResult::Incapable,
@@ -229,8 +225,8 @@ async fn send<R: Runtime>(
     })
 }
 
-async fn create_topics<R: Runtime>(
-    link: &mut NodeClient<R>,
+async fn create_topics(
+    link: &mut NodeClient,
     request: CreateTopicsRequest,
     deadline: Instant,
 ) -> Result<ForwardResult, NodeClientError> {
@@ -247,8 +243,8 @@ async fn create_topics<R: Runtime>(
     })
 }
 
-async fn send_envelope<R: Runtime>(
-    link: &mut NodeClient<R>,
+async fn send_envelope(
+    link: &mut NodeClient,
     request: EnvelopeRequest,
     deadline: Instant,
 ) -> Result<ForwardResult, NodeClientError> {
@@ -261,7 +257,7 @@ async fn send_envelope<R: Runtime>(
 }
 
 /// Queries the metadata log's high watermark from its leader. An envelope response has no field for it.
-async fn committed<R: Runtime>(link: &mut NodeClient<R>, deadline: Instant) -> Option<Offset> {
+async fn committed(link: &mut NodeClient, deadline: Instant) -> Option<Offset> {
     let partition = RequestedPartitionData { partition_index: 0 };
     let topic = RequestedTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
     let make = |_| Some(DescribeQuorumRequest { topics: vec![topic] });

@@ -10,7 +10,6 @@ use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestedDirectoryData,
     RequestedPartitionData, RequestedTopicData,
 };
-use runtime::Runtime;
 
 /// Timeout of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -18,8 +17,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const REQUEST_PARTITIONS_MAX: usize = 2_000;
 
 /// Reports replicas to the controller. Returns those whose partition has a complete leader.
-pub(crate) async fn report<R: Runtime>(
-    channel: &mut ControllerChannel<R>,
+pub(crate) async fn report(
+    channel: &mut ControllerChannel,
     (broker, epoch): (BrokerId, BrokerEpoch),
     keys: &[PartitionKey],
 ) -> Result<Vec<PartitionKey>, AttemptError> {
@@ -32,8 +31,8 @@ pub(crate) async fn report<R: Runtime>(
 }
 
 /// Sends AssignReplicasToDirs to another node. Returns the partitions without an error.
-pub(super) async fn assign_remotely<R: Runtime>(
-    channel: &mut ControllerChannel<R>,
+pub(super) async fn assign_remotely(
+    channel: &mut ControllerChannel,
     (broker, epoch): (BrokerId, BrokerEpoch),
     directories: impl Iterator<Item = (DirectoryId, &[PartitionKey])>,
 ) -> Result<Vec<PartitionKey>, AttemptError> {

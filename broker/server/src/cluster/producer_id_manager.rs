@@ -66,7 +66,7 @@ struct BlockSource<R: Runtime> {
     rt: R,
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    controller_channel: ControllerChannel<R>,
+    controller_channel: ControllerChannel,
 }
 
 /// Starts the task that allocates IDs. It ends when all handles are dropped.
@@ -74,7 +74,7 @@ pub fn start<R: Runtime>(
     rt: &R,
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    controller_channel: ControllerChannel<R>,
+    controller_channel: ControllerChannel,
     receiver: ProducerIdReceiver,
 ) {
     let source = BlockSource { rt: rt.clone(), me, epoch, controller_channel };

@@ -110,8 +110,8 @@ impl<R: Runtime> LookupTask<R> {
     }
 }
 
-async fn list_offsets<R: Runtime>(
-    mut link: NodeClient<R>,
+async fn list_offsets(
+    mut link: NodeClient,
     topics: Vec<ListOffsetsTopic>,
     deadline: Instant,
 ) -> Vec<ListOffsetsTopicResponse> {

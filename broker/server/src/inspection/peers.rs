@@ -23,8 +23,8 @@ const SUSPECT_TIMEOUT: Duration = Duration::from_millis(300);
 const ENVELOPE_VERSION: i16 = 0;
 
 /// What is known of a node from the last query.
-enum Link<R: Runtime> {
-    Idle(Box<NodeClient<R>>),
+enum Link {
+    Idle(Box<NodeClient>),
     Failed,
 }
 
@@ -33,7 +33,7 @@ pub(super) struct Peers<R: Runtime> {
     rt: R,
     context: Arc<Context>,
     security: NodeSecurity,
-    links: Locked<BTreeMap<BrokerId, Link<R>>>,
+    links: Locked<BTreeMap<BrokerId, Link>>,
 }
 
 impl<R: Runtime> Peers<R> {
@@ -85,7 +85,7 @@ impl<R: Runtime> Peers<R> {
 
     /// The idle client for a node, or else a new one. A node that is no broker is reached on its controller
     /// listener.
-    fn client(&self, to: BrokerId) -> Option<NodeClient<R>> {
+    fn client(&self, to: BrokerId) -> Option<NodeClient> {
         let Context { settings, replicas, .. } = &*self.context;
         let image = self.context.image();
         let endpoint = match image.broker(to) {

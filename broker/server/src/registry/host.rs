@@ -85,7 +85,7 @@ pub(super) struct RuntimeHost<R: Runtime> {
     image_changed: Arc<Notify>,
     lanes: [Semaphore; 3],
     /// The most recently used connection is last.
-    idle: Locked<VecDeque<NodeClient<R>>>,
+    idle: Locked<VecDeque<NodeClient>>,
 }
 
 impl<R: Runtime> RuntimeHost<R> {
@@ -105,7 +105,7 @@ impl<R: Runtime> RuntimeHost<R> {
     }
 
     /// An idle client for the broker, or else a new one.
-    fn client(&self, to: BrokerId) -> Option<NodeClient<R>> {
+    fn client(&self, to: BrokerId) -> Option<NodeClient> {
         let image = self.image.load();
         let endpoint = image.broker(to)?.endpoint(&self.listener)?;
         let idle = self.idle.with(|idle| idle.remove(idle.iter().rposition(|it| it.to() == endpoint)?));

@@ -5,6 +5,7 @@ use super::JobError;
 use crate::context::Context;
 use crate::share::LocalHandlers;
 use bytes::Bytes;
+use client::ClientRuntime;
 use client::single::{self, FetchLimits, Topic};
 use kraft::node_client::NodeClient;
 use kraft::node_security::NodeSecurity;
@@ -12,7 +13,6 @@ use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionKey};
 use protocol::{ErrorCode, Request};
 use records::RecordBytes;
-use runtime::Runtime;
 use shard::fetch::messages::{Fetch, FetchPart, Records, ServingReplicas};
 use shard::fetch::offset_messages::{ListOffsets, Listing, OffsetQuery, OffsetRequester, Target};
 use shard::messages::Message;
@@ -35,12 +35,12 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// After a start, a broker may have a fetch of each partition of the metadata topic in memory.
 const FETCH_BYTES: usize = 256 << 10;
 
-pub(super) struct Links<R: Runtime> {
-    rt: R,
+pub(super) struct Links {
+    rt: ClientRuntime,
     context: Arc<Context>,
     security: NodeSecurity,
     /// One idle connection to each broker. A concurrent request opens another one, and closes it.
-    idle: Locked<BTreeMap<BrokerId, (BrokerEpoch, NodeClient<R>)>>,
+    idle: Locked<BTreeMap<BrokerId, (BrokerEpoch, NodeClient)>>,
 }
 
 /// A partition and the broker to ask, which is usually its leader.
@@ -64,8 +64,8 @@ impl Destination {
     }
 }
 
-impl<R: Runtime> Links<R> {
-    pub(super) fn new(rt: R, context: Arc<Context>, security: NodeSecurity) -> Links<R> {
+impl Links {
+    pub(super) fn new(rt: ClientRuntime, context: Arc<Context>, security: NodeSecurity) -> Links {
         Links { rt, context, security, idle: Locked::new(BTreeMap::new()) }
     }
 

@@ -24,6 +24,7 @@ mod untier;
 
 use crate::context::Context;
 use crate::remote_tier::{METADATA_TOPIC, RemoteTier};
+use client::ToClientRuntime;
 use kraft::node_security::NodeSecurity;
 use kraft::tiered_topics;
 use links::Links;
@@ -63,7 +64,7 @@ struct Manager<R: Runtime> {
     rt: R,
     context: Arc<Context>,
     tier: Arc<RemoteTier<R>>,
-    links: Links<R>,
+    links: Links,
     schedule: Locked<Schedule>,
     /// Size limit: the partitions in the schedule.
     memos: Locked<BTreeMap<PartitionKey, Memo>>,
@@ -151,7 +152,7 @@ pub(crate) fn start<R: Runtime>(
     let interval = Duration::from_millis(tier.settings.interval_ms);
     let manager = Arc::new(Manager {
         rt: rt.clone(),
-        links: Links::new(rt.clone(), context.clone(), security),
+        links: Links::new(rt.to_client_runtime(), context.clone(), security),
         context,
         tier,
         schedule: Locked::new(Schedule::new(interval)),

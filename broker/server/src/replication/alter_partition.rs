@@ -50,7 +50,7 @@ struct AlterPartitionManager<R: Runtime> {
     epoch: Arc<Snapshot<BrokerEpoch>>,
     shards: Shards,
     metadata: Handle,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
 }
 
 /// Starts the task, which runs until all senders are dropped.
@@ -58,7 +58,7 @@ pub fn start<R: Runtime>(
     rt: &R,
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
     metadata: Handle,
     shards: Shards,
     proposed: ProposalReceiver,

@@ -39,7 +39,7 @@ struct History {
 pub(super) fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
-    mut channel: ControllerChannel<R>,
+    mut channel: ControllerChannel,
 ) -> mpsc::Sender<Vec<Unserved>> {
     let ((sender, mut lists), runtime) = (mpsc::channel::<Vec<Unserved>>(1), rt.clone());
     rt.spawn_detached("corrupt-leaders", async move {
@@ -67,7 +67,7 @@ pub(super) fn start<R: Runtime>(
 async fn hand_over<R: Runtime>(
     rt: &R,
     cluster: &Cluster,
-    channel: &mut ControllerChannel<R>,
+    channel: &mut ControllerChannel,
     key: PartitionKey,
     offset: Offset,
 ) -> bool {

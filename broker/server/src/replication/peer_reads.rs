@@ -37,7 +37,7 @@ pub(super) struct PeerReads<R: Runtime> {
     rt: R,
     key: PartitionKey,
     /// Each with whether it is in the ISR. Those come first.
-    links: Vec<(NodeClient<R>, bool)>,
+    links: Vec<(NodeClient, bool)>,
     max_bytes: i32,
     /// Set if a replica denies a request.
     pub(super) denied: Arc<SetOnce<()>>,

@@ -56,7 +56,7 @@ struct ReplicaRepairer<R: Runtime> {
     shards: Shards,
     dir_failure: LogDirFailure,
     space: DiskSpaceMonitor,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
     /// The open logs whose report was accepted, with the time to repeat it.
     accepted: BTreeMap<PartitionKey, Instant>,
     /// The logs of which the broker has logged why their repair waits.
@@ -74,7 +74,7 @@ pub fn start<R: Runtime>(
     shards: Shards,
     dir_failure: LogDirFailure,
     space: DiskSpaceMonitor,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
     receiver: CorruptionReceiver,
 ) {
     let repairer = ReplicaRepairer {

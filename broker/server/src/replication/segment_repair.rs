@@ -51,7 +51,7 @@ pub fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
     shards: Shards,
-    channel: ControllerChannel<R>,
+    channel: ControllerChannel,
     corruption: CorruptionReporter,
 ) {
     let ((ended, receiver), running, history) = (mpsc::channel(2), BTreeMap::new(), BTreeMap::new());

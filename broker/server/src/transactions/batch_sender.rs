@@ -159,15 +159,15 @@ struct SenderTask<R: Runtime, E: BatchEntry> {
     client_id: String,
     image: Arc<Snapshot<ClusterImage>>,
     /// Each broker's queue and idle connections. Size limit: the brokers that have ever led a partition.
-    brokers: BTreeMap<BrokerId, (Queue<E>, Vec<NodeClient<R>>)>,
+    brokers: BTreeMap<BrokerId, (Queue<E>, Vec<NodeClient>)>,
 }
 
 /// A finished request: its broker, its start, and its connection unless that failed.
-type Finished<R> = (BrokerId, Instant, Option<NodeClient<R>>);
+type Finished = (BrokerId, Instant, Option<NodeClient>);
 
 impl<R: Runtime, E: BatchEntry> SenderTask<R, E> {
     async fn run(mut self, mut entries: mpsc::Receiver<(BrokerId, Queued<E>)>) {
-        let (report, mut finished) = mpsc::channel::<Finished<R>>(CONNECTIONS_MAX);
+        let (report, mut finished) = mpsc::channel::<Finished>(CONNECTIONS_MAX);
         let mut received = Vec::new();
         loop {
             let ready_at = self.brokers.values().filter_map(|(queue, _)| queue.ready_at()).min();
@@ -196,7 +196,7 @@ impl<R: Runtime, E: BatchEntry> SenderTask<R, E> {
         }
     }
 
-    fn start_requests(&mut self, report: &mpsc::Sender<Finished<R>>) {
+    fn start_requests(&mut self, report: &mpsc::Sender<Finished>) {
         let (now, image) = (self.rt.now(), self.image.load());
         for (&broker, (queue, idle)) in &mut self.brokers {
             let endpoint: Option<&NodeEndpoint> =
@@ -218,7 +218,7 @@ impl<R: Runtime, E: BatchEntry> SenderTask<R, E> {
                 };
                 let (client, report) = (idle.pop().unwrap_or_else(connect), report.clone());
                 self.rt.spawn_detached(E::NAME, async move {
-                    let client = call::<R, E>(client, batch).await;
+                    let client = call(client, batch).await;
                     let _ = report.send((broker, now, client)).await;
                 });
             }
@@ -227,10 +227,10 @@ impl<R: Runtime, E: BatchEntry> SenderTask<R, E> {
 }
 
 /// Sends one request and delivers its results. Returns the connection if it can be used again.
-async fn call<R: Runtime, E: BatchEntry>(
-    mut client: NodeClient<R>,
+async fn call<E: BatchEntry>(
+    mut client: NodeClient,
     mut batch: BTreeMap<E::Key, Queued<E>>,
-) -> Option<NodeClient<R>> {
+) -> Option<NodeClient> {
     let connected = client.ready(client.deadline(CONNECT_TIMEOUT)).await;
     connected
         .inspect_err(|error| debug!(host = %client.to().host, ?error, "{}: no connection", E::NAME))

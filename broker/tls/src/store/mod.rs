@@ -33,13 +33,14 @@ const SYSTEM_BUNDLES: [&str; 4] = [
 ];
 
 /// The part of the runtime that loading needs.
-pub(crate) trait Files: Sync {
-    fn read(&self, path: &str) -> impl Future<Output = io::Result<Vec<u8>>> + Send;
+pub trait Files: Sync {
+    /// See [`runtime::Runtime::read_file`].
+    fn read(&self, path: &str, bytes_max: usize) -> impl Future<Output = io::Result<Vec<u8>>> + Send;
 }
 
 impl<R: runtime::Runtime> Files for R {
-    fn read(&self, path: &str) -> impl Future<Output = io::Result<Vec<u8>>> + Send {
-        self.read_file(path, STORE_BYTES_MAX)
+    fn read(&self, path: &str, bytes_max: usize) -> impl Future<Output = io::Result<Vec<u8>>> + Send {
+        self.read_file(path, bytes_max)
     }
 }
 
@@ -180,7 +181,7 @@ impl LoadedFiles {
 async fn read(files: &impl Files, source: &Source) -> Result<Vec<u8>, LoadError> {
     match source {
         Source::File { path, .. } => {
-            files.read(path).await.map_err(|error| StoreError::Read(error).at(source))
+            files.read(path, STORE_BYTES_MAX).await.map_err(|error| StoreError::Read(error).at(source))
         }
         Source::Inline { pem, .. } => Ok(pem.expose().as_bytes().to_vec()),
     }

@@ -81,7 +81,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
 /// Records the result of a poll.
 fn read(
     client: &Client,
-    consumer: &Consumer<sim_runtime::runtime::SimRuntime>,
+    consumer: &Consumer,
     polled: Vec<Consumed>,
     next: &mut BTreeMap<(String, i32), i64>,
 ) {

@@ -12,7 +12,7 @@ use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use records::batch::{BatchBuilder, Compression, HEADER_LEN};
 use runtime::Runtime;
 use sim_checkers::history::{Call, Reply, Step, Value, definite};
-use sim_runtime::runtime::{SimRuntime, SimTask};
+use sim_runtime::runtime::SimTask;
 use sim_scenario::scenario::{ClientKind, Codec};
 use std::collections::VecDeque;
 
@@ -188,7 +188,7 @@ async fn send(
 fn wait(
     client: &Client,
     sent: Vec<Sent>,
-    pending: Pending<SimRuntime, ProduceRequest>,
+    pending: Pending<ProduceRequest>,
     deadline: Instant,
 ) -> SimTask<bool> {
     let (recorder, name) = (client.context.recorder.clone(), client.name.clone());

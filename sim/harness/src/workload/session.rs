@@ -14,7 +14,6 @@ use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::metadata::{MetadataResponse, MetadataResponseBroker};
 use protocol::{ErrorCode, Message, Request};
 use sim_checkers::history::{Call, Reply};
-use sim_runtime::runtime::SimRuntime;
 use sim_scenario::ports::{FORWARDED_PORT, PORT};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -25,7 +24,7 @@ const OPEN_MS: u64 = 3_000;
 /// An open session.
 pub struct Session {
     /// Its connection.
-    pub connection: Connection<SimRuntime>,
+    pub connection: Connection,
     /// The sampled version, by API key.
     versions: BTreeMap<i16, i16>,
     /// The version range that both sides support, by API key.

@@ -86,11 +86,11 @@ impl Client {
         self.runtime.now() + Duration::from_secs(60)
     }
 
-    pub async fn connect(&self, listener: Listener) -> Connection<SimRuntime> {
+    pub async fn connect(&self, listener: Listener) -> Connection {
         self.try_connect(listener).await.expect("the node is listening")
     }
 
-    pub async fn try_connect(&self, (node, port): Listener) -> Option<Connection<SimRuntime>> {
+    pub async fn try_connect(&self, (node, port): Listener) -> Option<Connection> {
         let addr = SocketAddr::new(self.nodes[node], port);
         Connection::open(&self.runtime, addr, "test", self.soon()).await.ok()
     }

@@ -3,7 +3,6 @@
 use super::fixture::{CONTROLLER, FOLLOWER, Fixture, LEADER, Listener, errors, run};
 use super::requests::{self, Names};
 use crate::admin_requests::set_configs;
-use crate::runtime::SimRuntime;
 use ::client::{Connection, single};
 use bytes::Bytes;
 use model::Instant;
@@ -20,7 +19,7 @@ const NO_TOKENS: ErrorCode = ErrorCode::DelegationTokenRequestNotAllowed;
 /// The request succeeds, with whatever the client may see.
 const FILTERED: ErrorCode = ErrorCode::None;
 
-type Call = Box<dyn FnOnce(Connection<SimRuntime>, i16, Instant) -> Pin<Box<dyn Future<Output = String>>>>;
+type Call = Box<dyn FnOnce(Connection, i16, Instant) -> Pin<Box<dyn Future<Output = String>>>>;
 
 /// A request, and the only error that its response must have.
 struct Case {

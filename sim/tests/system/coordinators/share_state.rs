@@ -17,7 +17,7 @@ const SHORT_LOCKS: &[(&str, &str)] =
 /// A consumer of partition 0. Its share session ends when it is dropped.
 struct Consumer {
     client: SimRuntime,
-    connection: Connection<SimRuntime>,
+    connection: Connection,
     topic_id: Uuid,
 }
 

@@ -8,7 +8,7 @@ const BEYOND_SESSION_S: u64 = 12;
 
 impl Fixture {
     /// Creates the topic `t` with one record. Returns its leader, and a connection to it.
-    async fn with_record(&self) -> (usize, Connection<SimRuntime>) {
+    async fn with_record(&self) -> (usize, Connection) {
         self.ready().await;
         self.create_replicated("t").await;
         self.seconds(3).await;

@@ -16,7 +16,6 @@ use crate::output::eprintln_escaped;
 use clap::{Args, Subcommand, value_parser};
 use client::Endpoint;
 use client::admin::{Admin, BrokerDescription, Election, Feature, TopicSelection};
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
 /// Options of `tidemark cluster`.
@@ -173,7 +172,7 @@ pub fn run(arguments: &Arguments, options: &Cluster) -> Result<(), Exit> {
     })
 }
 
-async fn brokers(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+async fn brokers(admin: &mut Admin) -> Result<Report, Exit> {
     let (brokers, topics) = (admin.brokers().await?, admin.topics().await?);
     let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
     let mut table = Table::new(["BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS"]);
@@ -192,7 +191,7 @@ async fn brokers(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
     Ok(Report::new(table.render(), objects.into()))
 }
 
-async fn quorum(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+async fn quorum(admin: &mut Admin) -> Result<Report, Exit> {
     let quorum = admin.quorum().await.map_err(|error| match error.is_denied() {
         true => Exit::from(error),
         false => Exit::Client(format!("no active controller responded: {error}")),
@@ -229,7 +228,7 @@ async fn quorum(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
     ))
 }
 
-async fn features(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+async fn features(admin: &mut Admin) -> Result<Report, Exit> {
     let mut table = Table::new(["FEATURE", "LEVEL", "MIN", "MAX"]);
     let mut objects = Vec::new();
     for Feature { name, min_level, max_level, finalized_level } in admin.features().await? {
@@ -240,7 +239,7 @@ async fn features(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
 }
 
 async fn elect_leaders(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     selections: &[TopicSelection],
     is_unclean: bool,
 ) -> Result<Report, Exit> {
@@ -259,7 +258,7 @@ async fn elect_leaders(
     Ok(Report::lines(lines, json!({"elected": objects})).with_failures(failures))
 }
 
-async fn unregister(admin: &mut Admin<TokioRuntime>, id: i32, force: bool) -> Result<Report, Exit> {
+async fn unregister(admin: &mut Admin, id: i32, force: bool) -> Result<Report, Exit> {
     if !force {
         let topics = admin.topics().await?;
         let replicas =
@@ -281,11 +280,7 @@ async fn unregister(admin: &mut Admin<TokioRuntime>, id: i32, force: bool) -> Re
     Ok(Report::lines([format!("unregistered broker {id}")], json!({"unregistered": id})))
 }
 
-async fn unregister_controller(
-    admin: &mut Admin<TokioRuntime>,
-    id: i32,
-    force: bool,
-) -> Result<Report, Exit> {
+async fn unregister_controller(admin: &mut Admin, id: i32, force: bool) -> Result<Report, Exit> {
     if !force && admin.quorum().await?.voters.iter().any(|voter| voter.id == id) {
         return Err(Exit::Client(format!(
             "controller {id} is a voter: remove it with `tidemark cluster remove-voter {id}`, or add --force"

@@ -9,7 +9,6 @@ use crate::{settings, units};
 use clap::{Args, Subcommand, value_parser};
 use client::admin::{Admin, AdminError, ConfigChange, ConfigEntry, ConfigResource, DEAD_LETTER_TOPIC_CONFIG};
 use model::config::{Effect, Lookup, Scope, lookup};
-use runtime_tokio::TokioRuntime;
 use serde_json::json;
 
 /// Options of `tidemark configs`.
@@ -132,7 +131,7 @@ pub fn run(arguments: &Arguments, options: &Configs) -> Result<(), Exit> {
 }
 
 async fn describe(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     resource: &ConfigResource,
     keys: &[String],
     all: bool,
@@ -163,7 +162,7 @@ async fn describe(
 
 /// The report has no values, because some are passwords.
 async fn alter(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     resource: &ConfigResource,
     changes: Vec<ConfigChange>,
     dry_run: bool,

@@ -5,11 +5,10 @@ use super::status::FENCED_TIMEOUT;
 use crate::commands::bootstrap;
 use crate::exit::Exit;
 use client::admin::{Admin, DirectoryMove, DiskState, LogDirDescription, ReplicaLog};
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
 /// Runs `tidemark cluster log-dirs`.
-pub async fn list(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result<Report, Exit> {
+pub async fn list(admin: &mut Admin, name: Option<&str>) -> Result<Report, Exit> {
     let topic = match name {
         Some(name) => Some(admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?),
         None => None,

@@ -9,7 +9,6 @@ use clap::{ArgGroup, Args, Subcommand};
 use client::admin::{Admin, Quota, QuotaEntity, QuotaName};
 use model::CollectByInsert;
 use model::text::show_padding;
-use runtime_tokio::TokioRuntime;
 use serde_json::{Map, Value, json};
 
 /// Options of `tidemark quotas`.
@@ -106,21 +105,13 @@ fn list(quotas: &[Quota]) -> Report {
     Report::new(table.render(), quotas.iter().map(quota_json).collect())
 }
 
-async fn set(
-    admin: &mut Admin<TokioRuntime>,
-    entity: QuotaEntity,
-    limits: &[(String, f64)],
-) -> Result<Report, Exit> {
+async fn set(admin: &mut Admin, entity: QuotaEntity, limits: &[(String, f64)]) -> Result<Report, Exit> {
     let changes: Vec<_> = limits.iter().map(|(key, value)| (key.clone(), Some(*value))).collect();
     admin.alter_quotas(&entity, &changes).await?;
     Ok(changed("set", &Quota { entity, values: limits.iter().cloned().collect_by_insert() }))
 }
 
-async fn delete(
-    admin: &mut Admin<TokioRuntime>,
-    entity: QuotaEntity,
-    keys: &[String],
-) -> Result<Report, Exit> {
+async fn delete(admin: &mut Admin, entity: QuotaEntity, keys: &[String]) -> Result<Report, Exit> {
     let current = admin.quotas().await?.into_iter().find(|quota| quota.entity == entity);
     let mut values = current.map(|quota| quota.values).unwrap_or_default();
     values.retain(|key, _| keys.is_empty() || keys.contains(key));

@@ -3,7 +3,6 @@
 use crate::exit::Exit;
 use client::admin::{Admin, TopicDescription, TopicSelection};
 use regex_lite::Regex;
-use runtime_tokio::TokioRuntime;
 
 /// The placeholder in help texts.
 pub const SELECTION: &str = "TOPIC[:PARTITIONS]";
@@ -44,10 +43,7 @@ pub fn whole_names(patterns: &[String]) -> Result<Vec<Regex>, Exit> {
 }
 
 /// The topics that match one of the patterns, except the internal ones.
-pub async fn matching_topics(
-    admin: &mut Admin<TokioRuntime>,
-    patterns: &[Regex],
-) -> Result<Vec<TopicDescription>, Exit> {
+pub async fn matching_topics(admin: &mut Admin, patterns: &[Regex]) -> Result<Vec<TopicDescription>, Exit> {
     let mut topics = admin.topics().await?;
     topics.retain(|topic| !topic.internal && patterns.iter().any(|pattern| pattern.is_match(&topic.name)));
     Ok(topics)

@@ -12,7 +12,6 @@ use client::admin::{
     Admin, AdminError, HangingTransaction, OPEN_TRANSACTION_STATES, TopicPartition, TransactionDescription,
 };
 use runtime::Runtime;
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -95,7 +94,7 @@ pub fn run(arguments: &Arguments, options: &Transactions) -> Result<(), Exit> {
     })
 }
 
-async fn list(admin: &mut Admin<TokioRuntime>, all: bool, now_ms: i64) -> Result<Report, Exit> {
+async fn list(admin: &mut Admin, all: bool, now_ms: i64) -> Result<Report, Exit> {
     let listed = admin.list_transactions(if all { &[] } else { OPEN_TRANSACTION_STATES }, &[]).await?;
     let missing = |(id, error)| failure(format_args!("the transactions of broker {id} are missing"), error);
     let mut failures: Vec<String> = listed.failed_brokers.iter().map(missing).collect();
@@ -110,7 +109,7 @@ async fn list(admin: &mut Admin<TokioRuntime>, all: bool, now_ms: i64) -> Result
     Ok(Report::new(summary(&transactions, now_ms), objects).with_failures(failures))
 }
 
-async fn describe(admin: &mut Admin<TokioRuntime>, id: &str, now_ms: i64) -> Result<Report, Exit> {
+async fn describe(admin: &mut Admin, id: &str, now_ms: i64) -> Result<Report, Exit> {
     let transaction = find(admin, id).await?;
     let (producers, failures) = split_failures(admin.describe_producers(&transaction.partitions).await?);
     let producers = BTreeMap::from_iter(producers);
@@ -131,12 +130,7 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str, now_ms: i64) -> Res
     Ok(Report::new(text, object).with_failures(failures))
 }
 
-async fn abort(
-    admin: &mut Admin<TokioRuntime>,
-    id: &str,
-    execute: bool,
-    now_ms: i64,
-) -> Result<Report, Exit> {
+async fn abort(admin: &mut Admin, id: &str, execute: bool, now_ms: i64) -> Result<Report, Exit> {
     let transaction = find(admin, id).await?;
     if !transaction.is_ongoing() {
         return Err(Exit::Client(format!(
@@ -155,7 +149,7 @@ async fn abort(
     ))
 }
 
-async fn find_hanging(admin: &mut Admin<TokioRuntime>, names: &[String]) -> Result<Report, Exit> {
+async fn find_hanging(admin: &mut Admin, names: &[String]) -> Result<Report, Exit> {
     let mut topics = if names.is_empty() { admin.topics().await? } else { Vec::new() };
     for (name, topic) in admin.topics_named(names).await? {
         topics.push(topic.map_err(|error| Exit::Client(failure(format_args!("topic {name:?}"), &error)))?);
@@ -177,7 +171,7 @@ async fn find_hanging(admin: &mut Admin<TokioRuntime>, names: &[String]) -> Resu
     Ok(Report::new(table.render(), objects).with_failures(unchecked.collect()))
 }
 
-async fn abort_hanging(admin: &mut Admin<TokioRuntime>, options: &Abort) -> Result<Report, Exit> {
+async fn abort_hanging(admin: &mut Admin, options: &Abort) -> Result<Report, Exit> {
     let Abort { topic: Some(topic), partition: Some(index), start_offset: Some(offset), execute, .. } =
         options
     else {
@@ -193,7 +187,7 @@ async fn abort_hanging(admin: &mut Admin<TokioRuntime>, options: &Abort) -> Resu
     Ok(Report::lines([line], json!({"executed": execute, "transaction": hanging_json(&hanging)})))
 }
 
-async fn find(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<TransactionDescription, Exit> {
+async fn find(admin: &mut Admin, id: &str) -> Result<TransactionDescription, Exit> {
     admin.describe_transaction(id).await.map_err(|error| Exit::Client(id_failure(id, &error)))
 }
 

@@ -148,7 +148,7 @@ async fn users(
 
 /// Stores the password, and deletes those of the `old` credentials that would still accept the old one.
 async fn store(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     Credential { user, mechanism, iterations, .. }: &Credential,
     password: &Secret,
     mut old: Vec<ScramMechanism>,
@@ -165,11 +165,7 @@ async fn store(
     delete(admin, user, &old).await
 }
 
-async fn delete(
-    admin: &mut Admin<TokioRuntime>,
-    user: &str,
-    mechanisms: &[ScramMechanism],
-) -> Result<(), AdminError> {
+async fn delete(admin: &mut Admin, user: &str, mechanisms: &[ScramMechanism]) -> Result<(), AdminError> {
     for mechanism in mechanisms {
         admin.delete_scram_credential(user, *mechanism).await?;
     }

@@ -24,14 +24,14 @@ const RUNS_ALONE: &str = "the only voter has no address for other nodes: restart
     controller.listener.names, that listener in listeners, and controller.quorum.bootstrap.servers";
 
 /// `leaving` are the nodes that the command is to stop or remove.
-pub async fn describe(admin: &mut Admin<TokioRuntime>, leaving: &[i32]) -> Result<QuorumNodes, Exit> {
+pub async fn describe(admin: &mut Admin, leaving: &[i32]) -> Result<QuorumNodes, Exit> {
     admin.confirmed_quorum_nodes(leaving).await.map_err(|error| match error.is_denied() {
         true => Exit::from(error),
         false => Exit::Client(format!("no active controller responded: {error}")),
     })
 }
 
-pub async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+pub async fn list(admin: &mut Admin) -> Result<Report, Exit> {
     let quorum = describe(admin, &[]).await?;
     let voters =
         quorum.voters.iter().map(|it| (it, if quorum.leader == Some(it.id) { "leader" } else { "follower" }));
@@ -59,7 +59,7 @@ pub async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
 /// If the node is a voter with another directory ID, its disk was replaced, and that voter is removed first.
 pub async fn add(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     id: i32,
     address: Option<&Endpoint>,
 ) -> Result<Report, Exit> {
@@ -109,7 +109,7 @@ pub async fn add(
     Ok(report(format!("node {id} is now a voter"), true))
 }
 
-pub async fn remove(admin: &mut Admin<TokioRuntime>, id: i32) -> Result<Report, Exit> {
+pub async fn remove(admin: &mut Admin, id: i32) -> Result<Report, Exit> {
     let quorum = describe(admin, &[id]).await?;
     let voter = quorum.voter(id).ok_or_else(|| Exit::Client(format!("node {id} is not a voter")))?;
     check_removal(&quorum, &[id])?;

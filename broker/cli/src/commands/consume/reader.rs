@@ -39,7 +39,7 @@ pub struct Reader<'a> {
     rt: TokioRuntime,
     options: &'a Consume,
     target: Target,
-    consumer: Consumer<TokioRuntime>,
+    consumer: Consumer,
     /// The selected partitions. In a group, those that existed when the command started.
     pub partitions: Vec<TopicPartition>,
     /// Their topics, in ascending order.
@@ -268,7 +268,7 @@ impl<'a> Reader<'a> {
 
     fn waits_of<'k>(
         &self,
-        consumer: &Consumer<TokioRuntime>,
+        consumer: &Consumer,
         partitions: impl Iterator<Item = &'k TopicPartition>,
     ) -> BTreeSet<Wait> {
         let metadata = consumer.metadata();
@@ -343,7 +343,7 @@ fn held_back_message(topic: &str, partition: i32, offset: i64) -> String {
 }
 
 /// A consumer that never resets a position by itself, because that would skip records without a message.
-fn consumer(rt: &TokioRuntime, target: &Target, isolation: Isolation) -> Consumer<TokioRuntime> {
+fn consumer(rt: &TokioRuntime, target: &Target, isolation: Isolation) -> Consumer {
     let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
     let (cluster, security) = (target.cluster.clone(), target.security.clone());
     Consumer::secured(rt.clone(), cluster, security, config, isolation.into())

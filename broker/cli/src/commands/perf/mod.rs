@@ -126,7 +126,7 @@ async fn partitions(rt: &TokioRuntime, target: &Target, test: &Test) -> Result<V
     consume::selected_partitions(&topic.map_err(|error| bootstrap::topic_error(name, &error))?, &[])
 }
 
-fn consumer(rt: &TokioRuntime, target: &Target, isolation: Isolation) -> Consumer<TokioRuntime> {
+fn consumer(rt: &TokioRuntime, target: &Target, isolation: Isolation) -> Consumer {
     // Retention may delete records during the test.
     let config = ConsumerConfig { reset: Reset::Earliest, ..ConsumerConfig::default() };
     Consumer::secured(rt.clone(), target.cluster.clone(), target.security.clone(), config, isolation.into())
@@ -135,7 +135,7 @@ fn consumer(rt: &TokioRuntime, target: &Target, isolation: Isolation) -> Consume
 /// The end offset of each partition.
 async fn ends(
     rt: &TokioRuntime,
-    consumer: &mut Consumer<TokioRuntime>,
+    consumer: &mut Consumer,
     partitions: &[TopicPartition],
 ) -> Result<BTreeMap<i32, i64>, Exit> {
     for (topic, index) in partitions {
@@ -150,7 +150,7 @@ async fn ends(
 
 async fn read_to_end(
     rt: &TokioRuntime,
-    mut consumer: Consumer<TokioRuntime>,
+    mut consumer: Consumer,
     partitions: &[TopicPartition],
     mut remaining: u64,
     measurements: &Measurements,

@@ -276,7 +276,7 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
 
 /// The topic's `max.message.bytes`, if the broker describes it. A dry run does not create a missing topic, so
 /// for one this is the default of a broker.
-async fn message_bytes_max(admin: &mut Admin<TokioRuntime>, topic: &str) -> Option<usize> {
+async fn message_bytes_max(admin: &mut Admin, topic: &str) -> Option<usize> {
     let text = match admin.topic_config(topic, "max.message.bytes").await {
         Err(error) if error.is_unknown_topic() => {
             let broker = admin.brokers().await.ok()?.into_iter().find(|broker| !broker.is_fenced)?;
@@ -289,7 +289,7 @@ async fn message_bytes_max(admin: &mut Admin<TokioRuntime>, topic: &str) -> Opti
 }
 
 /// The longest line that is sent: the topic's `max.message.bytes`, or more if the broker has to decide.
-async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> usize {
+async fn line_bytes_max(admin: &mut Admin, options: &Produce) -> usize {
     let allowed = message_bytes_max(admin, &options.topic).await.unwrap_or(COMPRESSED_LINE_BYTES_MIN);
     allowed.max(if options.compression_type == Codec::None {
         LINE_BYTES_MIN
@@ -299,7 +299,7 @@ async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> u
 }
 
 /// What the topic requires of a record, as far as the broker describes it.
-async fn topic_limits(admin: &mut Admin<TokioRuntime>, options: &Produce) -> TopicLimits {
+async fn topic_limits(admin: &mut Admin, options: &Produce) -> TopicLimits {
     let bytes_max = message_bytes_max(admin, &options.topic).await;
     let policy = admin.topic_config(&options.topic, "cleanup.policy").await.ok().flatten();
     TopicLimits {

@@ -4,12 +4,12 @@ use super::config::{TransactionConfig, TransactionConfigError, TransactionError,
 use super::manager::{Call, NO_TRANSACTION};
 use super::task;
 use crate::cluster::ClusterConfig;
+use crate::environment::ToClientRuntime;
 use crate::group::{GroupMetadata, Offsets};
 use crate::producer::handle::COMMANDS_MAX;
 use crate::producer::{Delivery, Producer, ProducerConfig, Record};
 use crate::security::Security;
 use model::time::Instant;
-use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
 
 /// A call from the handle to the task. Calls have their own channel, so that a full buffer does not delay an
@@ -36,8 +36,8 @@ pub struct TransactionalProducer {
 
 impl TransactionalProducer {
     /// Validates the configuration and starts the producer's task.
-    pub fn start<R: Runtime>(
-        runtime: &R,
+    pub fn start(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         config: ProducerConfig,
         transactions: TransactionConfig,
@@ -47,14 +47,15 @@ impl TransactionalProducer {
 
     /// Like [`TransactionalProducer::start`], with TLS or SASL. A failed login or certificate check is
     /// [`TransactionError::Fatal`], and [`Security::last_failure`] names its cause.
-    pub fn start_secured<R: Runtime>(
-        runtime: &R,
+    pub fn start_secured(
+        runtime: &dyn ToClientRuntime,
         cluster: ClusterConfig,
         security: Security,
         config: ProducerConfig,
         transactions: TransactionConfig,
     ) -> Result<TransactionalProducer, TransactionConfigError> {
         transactions.check(&config)?;
+        let runtime = runtime.to_client_runtime();
         let (commands, command_rx) = mpsc::channel(COMMANDS_MAX);
         let (calls, call_rx) = mpsc::channel(1);
         let task = task::run(runtime.clone(), cluster, security, config, transactions, command_rx, call_rx);

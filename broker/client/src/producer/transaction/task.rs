@@ -8,6 +8,7 @@ use super::requests::{self, WireRequest};
 use crate::broker_rotation::BrokerRotation;
 use crate::cluster::{ClusterConfig, Peer};
 use crate::coordinator::parse_find_coordinator;
+use crate::environment::ClientRuntime;
 use crate::error::CallError;
 use crate::producer::config::ProducerConfig;
 use crate::producer::core::{Core, Moment};
@@ -16,7 +17,6 @@ use crate::producer::task::{Step, Task, TaskResponse, permanent_send_error};
 use crate::security::Security;
 use model::time::Instant;
 use protocol::ErrorCode;
-use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
 
 /// The feature that selects the transaction protocol.
@@ -30,8 +30,8 @@ pub(in crate::producer) enum CoordinatorResponse {
     Request(u64, Response),
 }
 
-struct TransactionTask<R: Runtime> {
-    producer: Task<R>,
+struct TransactionTask {
+    producer: Task,
     manager: Manager,
     /// The brokers that have been tried for FindCoordinator.
     lookup_rotation: BrokerRotation,
@@ -39,8 +39,8 @@ struct TransactionTask<R: Runtime> {
     waiting: Option<(Instant, oneshot::Sender<Result<(), TransactionError>>)>,
 }
 
-pub(super) async fn run<R: Runtime>(
-    runtime: R,
+pub(super) async fn run(
+    runtime: ClientRuntime,
     cluster: ClusterConfig,
     security: Security,
     config: ProducerConfig,
@@ -76,7 +76,7 @@ pub(super) async fn run<R: Runtime>(
     }
 }
 
-impl<R: Runtime> TransactionTask<R> {
+impl TransactionTask {
     /// Does all work that is possible now. Returns the time of the next timer for the transaction.
     fn run_once(&mut self) -> Option<Instant> {
         let moment = self.producer.moment();

@@ -1,7 +1,6 @@
 //! The parts that all v3 resources share: the cluster in the path, `kind`, `metadata` and links.
 
 use super::Shared;
-use crate::SessionRuntime;
 use crate::error::ApiError;
 use crate::extract::Path;
 use crate::response::{self, JSON};
@@ -20,7 +19,7 @@ use std::collections::BTreeMap;
 pub(super) type Reply = Result<Response, ApiError>;
 
 /// The admin client that finds coordinators, leaders and the active controller.
-pub(super) type ClusterAdmin = client::admin::Admin<SessionRuntime>;
+pub(super) type ClusterAdmin = client::admin::Admin;
 
 /// A request whose path names this cluster, or names no cluster.
 pub(super) struct Cluster {

@@ -101,7 +101,7 @@ pub fn start<R: Runtime>(
     rt: &R,
     unreported: Arc<Unreported>,
     epoch: Arc<Snapshot<BrokerEpoch>>,
-    mut channel: ControllerChannel<R>,
+    mut channel: ControllerChannel,
 ) {
     let rt = rt.clone();
     rt.clone().spawn_detached("assignments", async move {
@@ -131,10 +131,7 @@ pub fn start<R: Runtime>(
 }
 
 /// A partition's own error needs no retry: the replica has gone.
-async fn send<R: Runtime>(
-    channel: &mut ControllerChannel<R>,
-    request: AssignDirectories,
-) -> Result<(), AttemptError> {
+async fn send(channel: &mut ControllerChannel, request: AssignDirectories) -> Result<(), AttemptError> {
     if let ControllerTarget::Local(metadata) = channel.controller().ok_or_else(no_controller)? {
         return metadata.assign_directories(request).await.map(drop).map_err(from_rejection);
     }

@@ -143,11 +143,7 @@ impl<R: Runtime> Sessions<R> {
         Ok((client, Box::pin(relay(super::duplex(server), super::duplex(stream), end))))
     }
 
-    async fn open_bound(
-        &self,
-        identity: &Identity,
-        broker: BrokerId,
-    ) -> Result<RawConnection<R>, ConnectError> {
+    async fn open_bound(&self, identity: &Identity, broker: BrokerId) -> Result<RawConnection, ConnectError> {
         let (settings, deadline) = (&self.context.settings, self.rt.now() + CONNECT_TIMEOUT);
         let target = self.context.image().broker(broker).cloned().ok_or(ConnectError::Unreachable)?;
         let endpoint = target.endpoint(&settings.inter_broker_listener).ok_or(ConnectError::Unreachable)?;

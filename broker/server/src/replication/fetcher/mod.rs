@@ -177,7 +177,7 @@ impl<R: Runtime> FetcherManager<R> {
 
 /// A client for the broker's inter-broker listener, with its current epoch. `None` if it has no such
 /// endpoint.
-fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEpoch, NodeClient<R>)> {
+fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEpoch, NodeClient)> {
     let image = cluster.image.load();
     let broker = image.broker(to)?;
     let listener = &cluster.settings.inter_broker_listener;

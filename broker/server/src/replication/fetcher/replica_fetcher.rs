@@ -93,7 +93,7 @@ pub(super) struct ReplicaFetcher<R: Runtime> {
     hand_over: HandOver,
     lost: ContactLostAt,
     /// The connection to the leader, and the leader's broker epoch when it was created.
-    link: Option<(BrokerEpoch, NodeClient<R>)>,
+    link: Option<(BrokerEpoch, NodeClient)>,
     session_state: FollowerSession,
     in_flight: VecDeque<InFlightFetch>,
     /// Number of consecutive failures.

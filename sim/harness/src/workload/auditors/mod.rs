@@ -43,7 +43,6 @@ use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use records::batch::BatchBuilder;
 use sim_checkers::checkers::audits::{Audited, Observation};
 use sim_checkers::history::{COMPACTED, Call, Reply, Value};
-use sim_runtime::runtime::SimRuntime;
 use sim_scenario::scenario::{Audit, Group};
 
 /// Request timeout, in milliseconds.
@@ -125,7 +124,7 @@ async fn call<Q: Request>(
 }
 
 /// Connects to the controller listener of a node.
-async fn connect_to_controller(client: &Client, node: i32) -> Option<Connection<SimRuntime>> {
+async fn connect_to_controller(client: &Client, node: i32) -> Option<Connection> {
     let (_, addr) = client.nodes().into_iter().find(|(id, _)| *id == node)?;
     let (host, security, deadline) =
         (addr.ip().to_string(), client.security().await, client.after_ms(REQUEST_MS));

@@ -16,7 +16,7 @@ use serde_json::json;
 /// A short run may end before any view has it.
 const METADATA_DELAY_MAX: Duration = Duration::from_secs(2);
 
-pub async fn run(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, action: Action) -> Result<Report, Exit> {
+pub async fn run(rt: &TokioRuntime, admin: &mut Admin, action: Action) -> Result<Report, Exit> {
     if action.cancel {
         return cancel(admin).await;
     }
@@ -76,7 +76,7 @@ fn next_step(view: &BalanceView, plan: &Plan, has_balancer: bool) -> String {
     }
 }
 
-async fn cancel(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+async fn cancel(admin: &mut Admin) -> Result<Report, Exit> {
     // Any controller can delete the request, which an earlier one may have stored.
     let view = admin.balance_view().await?;
     admin.set_run_once(false).await?;

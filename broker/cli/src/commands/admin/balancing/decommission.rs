@@ -25,11 +25,7 @@ pub struct Decommission {
     force: bool,
 }
 
-pub async fn run(
-    rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
-    options: &Decommission,
-) -> Result<Report, Exit> {
+pub async fn run(rt: &TokioRuntime, admin: &mut Admin, options: &Decommission) -> Result<Report, Exit> {
     let Decommission { ids, action, force } = options;
     let mut view = view_with_balancer(admin).await?;
     if action.cancel {
@@ -73,7 +69,7 @@ pub async fn run(
     finish(admin, &view, ids).await
 }
 
-async fn drain(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, ids: &[i32]) -> Result<BalanceView, Exit> {
+async fn drain(rt: &TokioRuntime, admin: &mut Admin, ids: &[i32]) -> Result<BalanceView, Exit> {
     let mut was_listed = false;
     let remaining = |view: &BalanceView| {
         let has_replica = |id: &i32| view.cluster.partitions.iter().any(|it| it.replica(*id).is_some());
@@ -88,7 +84,7 @@ async fn drain(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, ids: &[i32]) 
 }
 
 /// Removes the voters, and unregisters the brokers that are offline.
-async fn finish(admin: &mut Admin<TokioRuntime>, view: &BalanceView, ids: &[i32]) -> Result<Report, Exit> {
+async fn finish(admin: &mut Admin, view: &BalanceView, ids: &[i32]) -> Result<Report, Exit> {
     let (mut lines, mut removed_voters, mut unregistered) = (Vec::new(), Vec::new(), Vec::new());
     let mut quorum = voters::describe(admin, ids).await?;
     voters::check_removal(&quorum, ids)?;
@@ -123,7 +119,7 @@ async fn finish(admin: &mut Admin<TokioRuntime>, view: &BalanceView, ids: &[i32]
     ))
 }
 
-async fn cancel(admin: &mut Admin<TokioRuntime>, view: &BalanceView, ids: &[i32]) -> Result<Report, Exit> {
+async fn cancel(admin: &mut Admin, view: &BalanceView, ids: &[i32]) -> Result<Report, Exit> {
     if let Some(id) = ids.iter().find(|id| !view.state.decommissioned.contains(id)) {
         return Err(Exit::Client(format!("broker {id} is not being decommissioned")));
     }

@@ -45,7 +45,7 @@ impl Remaining {
 /// [`Remaining::count`] counts.
 pub async fn until_complete(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     unit: &'static str,
     mut remaining: impl FnMut(&BalanceView) -> Result<Option<Remaining>, Exit>,
 ) -> Result<BalanceView, Exit> {

@@ -25,11 +25,7 @@ pub struct Maintenance {
     force: bool,
 }
 
-pub async fn run(
-    rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
-    options: &Maintenance,
-) -> Result<Report, Exit> {
+pub async fn run(rt: &TokioRuntime, admin: &mut Admin, options: &Maintenance) -> Result<Report, Exit> {
     let Maintenance { id, action, force } = *options;
     let view = view_with_balancer(admin).await?;
     if action.cancel {
@@ -78,11 +74,7 @@ pub async fn run(
 }
 
 /// What would be unavailable while the broker is stopped.
-async fn obstacles(
-    admin: &mut Admin<TokioRuntime>,
-    view: &BalanceView,
-    id: i32,
-) -> Result<Vec<String>, Exit> {
+async fn obstacles(admin: &mut Admin, view: &BalanceView, id: i32) -> Result<Vec<String>, Exit> {
     let quorum = voters::describe(admin, &[id]).await?;
     let stopped = Vec::from_iter(view.state.maintenance.iter().copied().chain([id]));
     let majority = quorum.voter(id).and_then(|_| quorum.lacks_majority(&stopped, &[]));
@@ -97,7 +89,7 @@ fn led_by(view: &BalanceView, id: i32) -> impl Iterator<Item = &Partition> {
 /// Waits until the broker is in its ISRs again, so that the next broker can stop when this returns.
 async fn end(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     view: &BalanceView,
     Maintenance { id, action, .. }: &Maintenance,
 ) -> Result<Report, Exit> {

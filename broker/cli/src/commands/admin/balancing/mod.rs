@@ -14,7 +14,6 @@ use crate::output::eprintln_escaped;
 use balancer::{NO_BALANCER, State};
 use clap::Args;
 use client::admin::{Admin, BalanceView};
-use runtime_tokio::TokioRuntime;
 
 /// What to do instead of a preview.
 #[derive(Clone, Copy, Debug, Args)]
@@ -31,7 +30,7 @@ pub struct Action {
 }
 
 /// The view for a command that needs the controller's balancer.
-async fn view_with_balancer(admin: &mut Admin<TokioRuntime>) -> Result<BalanceView, Exit> {
+async fn view_with_balancer(admin: &mut Admin) -> Result<BalanceView, Exit> {
     if lacks_balancer(admin).await {
         return Err(Exit::Client(NO_BALANCER.to_owned()));
     }
@@ -39,12 +38,12 @@ async fn view_with_balancer(admin: &mut Admin<TokioRuntime>) -> Result<BalanceVi
 }
 
 /// False if that is unknown. A preview needs fewer rights than this check, and a request fails by itself.
-async fn lacks_balancer(admin: &mut Admin<TokioRuntime>) -> bool {
+async fn lacks_balancer(admin: &mut Admin) -> bool {
     admin.connect_to_balancer().await == Ok(false)
 }
 
 /// The operators' requests, for a command that also works without them.
-pub(super) async fn requests_or_warn(admin: &mut Admin<TokioRuntime>) -> State {
+pub(super) async fn requests_or_warn(admin: &mut Admin) -> State {
     admin.balancer_state().await.unwrap_or_else(|error| {
         eprintln_escaped!(
             "cannot check for decommissioned brokers, which needs DescribeConfigs on the cluster: {error}"

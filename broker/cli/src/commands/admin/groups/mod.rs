@@ -17,7 +17,6 @@ use client::admin::{
 use model::CollectByInsert;
 use model::time::Duration;
 use offsets::{DeleteOffsets, Reset};
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -115,7 +114,7 @@ pub fn group_failure(group: &str, error: &AdminError) -> String {
     }
 }
 
-async fn list(admin: &mut Admin<TokioRuntime>, filter: &Filter) -> Result<Report, AdminError> {
+async fn list(admin: &mut Admin, filter: &Filter) -> Result<Report, AdminError> {
     let mut listed = admin.list_groups().await?;
     let matches = |wanted: &[String], actual: &str| {
         wanted.is_empty() || wanted.iter().any(|name| name.eq_ignore_ascii_case(actual))
@@ -164,7 +163,7 @@ fn total_lag(lag: &GroupLag) -> Option<u64> {
     (committed.peek().is_some() && committed.all(|at| at.end.is_some())).then(|| lag.records())
 }
 
-async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, Exit> {
+async fn describe(admin: &mut Admin, id: &str) -> Result<Report, Exit> {
     let failed = |error: AdminError| Exit::Client(group_failure(id, &error));
     let mut group = admin.describe_group(id).await.map_err(failed)?;
     let warmups = admin.take_warmup_tasks(&mut group).await.map_err(failed)?;
@@ -281,11 +280,7 @@ pub fn member_json(member: &GroupMember) -> Value {
     json
 }
 
-async fn delete(
-    admin: &mut Admin<TokioRuntime>,
-    groups: &[String],
-    if_exists: bool,
-) -> Result<Report, AdminError> {
+async fn delete(admin: &mut Admin, groups: &[String], if_exists: bool) -> Result<Report, AdminError> {
     let (mut deleted, mut failures) = (Vec::new(), Vec::new());
     for (group, result) in admin.delete_groups(groups).await? {
         match result {

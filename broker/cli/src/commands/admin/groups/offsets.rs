@@ -11,7 +11,6 @@ use crate::times;
 use clap::{Args, value_parser};
 use client::admin::{Admin, AdminError, OffsetChange, ResetTarget, TopicSelection};
 use model::CollectByInsert;
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -86,7 +85,7 @@ pub struct DeleteOffsets {
     topic: Vec<TopicSelection>,
 }
 
-pub async fn reset(admin: &mut Admin<TokioRuntime>, options: &Reset) -> Result<Report, Exit> {
+pub async fn reset(admin: &mut Admin, options: &Reset) -> Result<Report, Exit> {
     let Reset { group, position, topic, execute, .. } = options;
     let failed = |error: AdminError| Exit::Client(group_failure(group, &error));
     let (members, is_share) = match admin.describe_group(group).await {
@@ -151,7 +150,7 @@ pub async fn reset(admin: &mut Admin<TokioRuntime>, options: &Reset) -> Result<R
     Ok(Report::new(format!("{}\n{outcome}\n", table.render()), json).with_failures(failures))
 }
 
-pub async fn delete(admin: &mut Admin<TokioRuntime>, options: &DeleteOffsets) -> Result<Report, Exit> {
+pub async fn delete(admin: &mut Admin, options: &DeleteOffsets) -> Result<Report, Exit> {
     let DeleteOffsets { group, topic } = options;
     if admin.describe_group(group).await.is_ok_and(|described| described.is_share()) {
         if topic.iter().any(|selection| selection.partitions.is_some()) {

@@ -4,14 +4,10 @@
 use super::{member_json, members_table};
 use crate::commands::admin::report::{Report, Table, count, failure, optional, partition_json};
 use client::admin::{Admin, AdminError, GroupDescription, TopicPartition};
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-pub async fn describe(
-    admin: &mut Admin<TokioRuntime>,
-    group: &GroupDescription,
-) -> Result<Report, AdminError> {
+pub async fn describe(admin: &mut Admin, group: &GroupDescription) -> Result<Report, AdminError> {
     let GroupDescription { id, group_type, protocol_type, state, assignor, coordinator, members, .. } = group;
     let offsets = admin.share_group_offsets(id).await?;
     let mut assigned: BTreeMap<&TopicPartition, usize> = BTreeMap::new();
@@ -50,7 +46,7 @@ pub async fn describe(
 
 /// The lines and the JSON about the group's dead-letter topic. The JSON is null if the group has none, or if
 /// its configs cannot be described.
-async fn dead_letters(admin: &mut Admin<TokioRuntime>, group: &str) -> (Vec<String>, Value) {
+async fn dead_letters(admin: &mut Admin, group: &str) -> (Vec<String>, Value) {
     let Ok(Some(topic)) = admin.dead_letter_topic(group).await else { return (Vec::new(), Value::Null) };
     let problems = admin.dead_letter_problems(&topic).await;
     let mut lines = vec![format!("dead-letter topic: {topic}")];
@@ -58,11 +54,7 @@ async fn dead_letters(admin: &mut Admin<TokioRuntime>, group: &str) -> (Vec<Stri
     (lines, json!({"topic": topic, "problems": problems}))
 }
 
-pub async fn delete_offsets(
-    admin: &mut Admin<TokioRuntime>,
-    group: &str,
-    topics: &[String],
-) -> Result<Report, AdminError> {
+pub async fn delete_offsets(admin: &mut Admin, group: &str, topics: &[String]) -> Result<Report, AdminError> {
     let (mut lines, mut deleted, mut failures) = (Vec::new(), Vec::new(), Vec::new());
     for (topic, result) in admin.delete_share_offsets(group, topics).await? {
         match result {

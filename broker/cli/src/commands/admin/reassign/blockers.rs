@@ -15,7 +15,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// What blocks each of `moves`, in the same order.
 pub async fn find(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     moves: &[Reassignment],
 ) -> Result<Vec<Option<Blocker>>, AdminError> {
     let first = admin.sample_moves(moves).await?;
@@ -55,7 +55,7 @@ impl Watch {
     pub async fn new_causes(
         &mut self,
         now: Instant,
-        admin: &mut Admin<TokioRuntime>,
+        admin: &mut Admin,
         moves: &[Reassignment],
     ) -> Result<Vec<String>, AdminError> {
         if now < self.next_check {

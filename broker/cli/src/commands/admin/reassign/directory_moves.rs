@@ -42,7 +42,7 @@ pub struct Move {
 pub type FinalRates = BTreeMap<i32, Option<u64>>;
 
 /// Runs `tidemark reassign move`.
-pub async fn run(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, options: &Move) -> Result<Report, Exit> {
+pub async fn run(rt: &TokioRuntime, admin: &mut Admin, options: &Move) -> Result<Report, Exit> {
     let selected = match options.topic.is_empty() {
         true => None,
         false => Some(admin.selected_partitions(&options.topic).await?),
@@ -121,7 +121,7 @@ pub fn current(plan: &DirectoryAssignment, all: &LogDirDescriptions) -> Director
 }
 
 /// Starts the moves. Removes those from `plan` that a broker has rejected, and returns the reasons.
-pub async fn start(admin: &mut Admin<TokioRuntime>, plan: &mut DirectoryAssignment) -> Vec<String> {
+pub async fn start(admin: &mut Admin, plan: &mut DirectoryAssignment) -> Vec<String> {
     let results = admin.move_to_directories(plan).await;
     keep_accepted(plan, results)
 }
@@ -135,7 +135,7 @@ fn keep_accepted(plan: &mut DirectoryAssignment, results: PerReplica) -> Vec<Str
 }
 
 /// The moves in progress on all live brokers, as far as the client may describe them.
-pub async fn running(admin: &mut Admin<TokioRuntime>) -> Result<Vec<DirectoryMove>, Exit> {
+pub async fn running(admin: &mut Admin) -> Result<Vec<DirectoryMove>, Exit> {
     Ok(DirectoryMove::all(&admin.describe_log_dirs(None).await?))
 }
 
@@ -146,7 +146,7 @@ pub fn targets(running: &[DirectoryMove]) -> DirectoryAssignment {
 
 /// Cancels moves and removes their throttle. Returns those that are cancelled, and the failures.
 pub async fn cancel(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     running: &[DirectoryMove],
 ) -> Result<(DirectoryAssignment, Vec<String>), Exit> {
     let (mut staying, mut failures) = (DirectoryAssignment::new(), Vec::new());
@@ -171,7 +171,7 @@ pub async fn cancel(
 /// Limits the moves on the brokers of `plan` to `rate`, if there is one. Otherwise takes over the throttle
 /// of the moves in progress.
 pub async fn throttle(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     plan: &DirectoryAssignment,
     rate: Option<u64>,
 ) -> Result<FinalRates, Exit> {
@@ -204,7 +204,7 @@ pub async fn throttle(
 }
 
 /// Gives each broker its final rate, unless it has further moves in progress.
-pub async fn remove_throttle(admin: &mut Admin<TokioRuntime>, rates: &FinalRates) -> Result<(), Exit> {
+pub async fn remove_throttle(admin: &mut Admin, rates: &FinalRates) -> Result<(), Exit> {
     for (broker, own) in admin.log_dirs_of_brokers(&Vec::from_iter(rates.keys().copied())).await {
         if own?.iter().all(|directory| directory.future_replicas.is_empty()) {
             set_final_rate(admin, broker, rates[&broker]).await?;
@@ -213,7 +213,7 @@ pub async fn remove_throttle(admin: &mut Admin<TokioRuntime>, rates: &FinalRates
     Ok(())
 }
 
-async fn set_final_rate(admin: &mut Admin<TokioRuntime>, broker: i32, rate: Option<u64>) -> Result<(), Exit> {
+async fn set_final_rate(admin: &mut Admin, broker: i32, rate: Option<u64>) -> Result<(), Exit> {
     match admin.set_directory_throttle(broker, rate).await {
         // A user who may move replicas but not change configs has set no throttle.
         Err(error) if error.is_denied() => Ok(()),

@@ -156,7 +156,7 @@ pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
     })
 }
 
-async fn list(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+async fn list(rt: &TokioRuntime, admin: &mut Admin) -> Result<Report, Exit> {
     let reassignments = admin.reassignments().await?;
     let blockers = blockers::find(rt, admin, &reassignments).await?;
     let progress = admin.reassignment_progress(&reassignments).await?;
@@ -196,11 +196,7 @@ async fn list(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>) -> Result<Repo
 }
 
 /// Generates a plan, and summarizes it on standard error.
-async fn generate(
-    admin: &mut Admin<TokioRuntime>,
-    goal: &Goal,
-    selections: &[TopicSelection],
-) -> Result<Assignment, Exit> {
+async fn generate(admin: &mut Admin, goal: &Goal, selections: &[TopicSelection]) -> Result<Assignment, Exit> {
     let mut current = settled_assignment(admin).await?;
     if !selections.is_empty() {
         let selected = admin.selected_partitions(selections).await?;
@@ -242,7 +238,7 @@ async fn generate(
 }
 
 /// The replicas that each partition has once the reassignments in progress are complete.
-pub(super) async fn settled_assignment(admin: &mut Admin<TokioRuntime>) -> Result<Assignment, Exit> {
+pub(super) async fn settled_assignment(admin: &mut Admin) -> Result<Assignment, Exit> {
     // In this order, a reassignment that completes between the two requests has the same result.
     let reassignments = admin.reassignments().await?;
     let mut assignment = assignment_of(&admin.topics().await?);
@@ -255,11 +251,7 @@ fn not_started(why: String) -> Exit {
 }
 
 /// A decommissioned broker may be stopped at any moment once it is empty.
-async fn check_decommissions(
-    admin: &mut Admin<TokioRuntime>,
-    current: &Assignment,
-    plan: &Assignment,
-) -> Result<(), Exit> {
+async fn check_decommissions(admin: &mut Admin, current: &Assignment, plan: &Assignment) -> Result<(), Exit> {
     let leaving = super::balancing::requests_or_warn(admin).await.decommissioned;
     for (at, replicas) in plan {
         let is_new = |id: &i32| current.get(at).is_none_or(|now| !now.contains(id));
@@ -279,7 +271,7 @@ fn lacks_space(why: &str) -> Exit {
 
 pub(super) async fn start(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     rollback_file: Option<&Path>,
     pace: &Pace,
     Plan { replicas: mut plan, mut directories }: Plan,
@@ -339,7 +331,7 @@ pub(super) async fn start(
 }
 
 /// Waits for the reassignments of a plan, and then for its moves between directories.
-async fn follow(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, mut plan: Plan) -> Result<Report, Exit> {
+async fn follow(rt: &TokioRuntime, admin: &mut Admin, mut plan: Plan) -> Result<Report, Exit> {
     let mut report = progress::follow(rt, admin, plan.replicas).await?;
     if !plan.directories.is_empty() {
         report.failures.extend(progress::follow_directories(rt, admin, &mut plan.directories).await?);
@@ -349,11 +341,7 @@ async fn follow(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, mut plan: Pl
     Ok(report)
 }
 
-async fn print_blockers(
-    rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
-    plan: &Assignment,
-) -> Result<(), Exit> {
+async fn print_blockers(rt: &TokioRuntime, admin: &mut Admin, plan: &Assignment) -> Result<(), Exit> {
     let mut running = admin.reassignments().await?;
     running.retain(|at| plan.contains_key(&at.partition));
     for line in blockers::lines(&running, &blockers::find(rt, admin, &running).await?).into_values() {
@@ -363,7 +351,7 @@ async fn print_blockers(
 }
 
 /// Checks a plan against the cluster, so that a mistake in it starts no reassignment at all.
-async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Assignment) -> Result<(), Exit> {
+async fn check(admin: &mut Admin, current: &Assignment, plan: &Assignment) -> Result<(), Exit> {
     let registered: BTreeSet<i32> = admin.brokers().await?.iter().map(|broker| broker.id).collect_by_insert();
     let mut resized = 0;
     for (at, replicas) in plan {
@@ -381,11 +369,7 @@ async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Ass
     Ok(())
 }
 
-async fn wait(
-    rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
-    plan: Option<Plan>,
-) -> Result<Report, Exit> {
+async fn wait(rt: &TokioRuntime, admin: &mut Admin, plan: Option<Plan>) -> Result<Report, Exit> {
     let mut seen = admin.reassignments().await?;
     let (plan, brokers) = match plan {
         Some(mut plan) => {
@@ -425,7 +409,7 @@ fn as_reassignments(plan: &Assignment) -> Vec<Reassignment> {
     plan.iter().map(completed).collect()
 }
 
-async fn change_throttle(admin: &mut Admin<TokioRuntime>, rate: u64) -> Result<Report, Exit> {
+async fn change_throttle(admin: &mut Admin, rate: u64) -> Result<Report, Exit> {
     let moves = directory_moves::targets(&directory_moves::running(admin).await?);
     if !admin.reassignments().await?.is_empty() {
         throttle::set(admin, &Assignment::new(), &Assignment::new(), rate).await?;
@@ -438,7 +422,7 @@ async fn change_throttle(admin: &mut Admin<TokioRuntime>, rate: u64) -> Result<R
 }
 
 async fn cancel(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     plan: Option<Plan>,
     selections: &[TopicSelection],
 ) -> Result<Report, Exit> {

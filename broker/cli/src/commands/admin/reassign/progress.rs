@@ -36,11 +36,7 @@ struct Progress {
 
 /// Waits until no partition of `plan` is being reassigned. Reports a failure for each partition that then has
 /// other replicas, because its reassignment was cancelled or replaced.
-pub async fn follow(
-    rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
-    mut plan: Assignment,
-) -> Result<Report, Exit> {
+pub async fn follow(rt: &TokioRuntime, admin: &mut Admin, mut plan: Assignment) -> Result<Report, Exit> {
     let mut progress = Progress { partitions: plan.len(), running: 0, copies: BTreeMap::new() };
     let (mut display, mut watch) = (ProgressBar::new(rt.now(), HINT), Watch::default());
     let (mut last_response, mut last_running) = (rt.now(), rt.now());
@@ -96,7 +92,7 @@ pub async fn follow(
 /// then not in its target, and returns a failure for it.
 pub async fn follow_directories(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     plan: &mut DirectoryAssignment,
 ) -> Result<Vec<String>, Exit> {
     let brokers = brokers_of(plan);
@@ -171,11 +167,7 @@ enum Polled {
 }
 
 /// Lists the plan's reassignments, and updates `progress`.
-async fn poll(
-    admin: &mut Admin<TokioRuntime>,
-    plan: &Assignment,
-    progress: &mut Progress,
-) -> Result<Polled, AdminError> {
+async fn poll(admin: &mut Admin, plan: &Assignment, progress: &mut Progress) -> Result<Polled, AdminError> {
     let mut running = admin.reassignments().await?;
     running.retain(|at| plan.contains_key(&at.partition));
     if running.is_empty() {

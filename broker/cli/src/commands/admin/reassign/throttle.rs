@@ -4,11 +4,10 @@ use crate::commands::admin::report::format_size;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use client::admin::{Admin, Assignment, Reassignment, ReplacedRates};
-use runtime_tokio::TokioRuntime;
 
 /// Throttles `plan` and the reassignments in progress. `current` has the replicas before `plan`.
 pub async fn set(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     current: &Assignment,
     plan: &Assignment,
     rate: u64,
@@ -28,11 +27,7 @@ pub async fn set(
 }
 
 /// Removes the throttle of all reassignments that have ended, of which the command has seen `ended`.
-pub async fn remove(
-    admin: &mut Admin<TokioRuntime>,
-    ended: &[Reassignment],
-    replaced: &ReplacedRates,
-) -> Result<(), Exit> {
+pub async fn remove(admin: &mut Admin, ended: &[Reassignment], replaced: &ReplacedRates) -> Result<(), Exit> {
     let remaining = admin.remove_throttles_of_ended_moves(ended, replaced).await?;
     for (broker, topic) in remaining.in_use {
         eprintln_escaped!(

@@ -9,7 +9,6 @@ use crate::exit::Exit;
 use crate::units;
 use clap::Args;
 use client::admin::{Admin, ConfigResource, NewTopic};
-use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
 /// The topics of the schema registry and of tiered storage. Like internal topics, they are deleted only by
@@ -54,7 +53,7 @@ pub struct Delete {
 }
 
 pub async fn create(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     options: &Create,
     configs: &[(String, String)],
 ) -> Result<Report, Exit> {
@@ -82,7 +81,7 @@ pub async fn create(
     report("created", outcomes, options.topics.len() == 1)
 }
 
-pub async fn delete(admin: &mut Admin<TokioRuntime>, options: &Delete) -> Result<Report, Exit> {
+pub async fn delete(admin: &mut Admin, options: &Delete) -> Result<Report, Exit> {
     let mut names = options.topics.clone();
     if options.regex {
         let matches =

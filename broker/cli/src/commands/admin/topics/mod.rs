@@ -120,11 +120,11 @@ async fn topics(
 }
 
 /// The reassignments among `topics`. There are none for a client that may not list them.
-async fn moves_of(admin: &Admin<TokioRuntime>, topics: &[TopicDescription]) -> Moves {
+async fn moves_of(admin: &Admin, topics: &[TopicDescription]) -> Moves {
     if may_be_moving(topics) { admin.moves().await.unwrap_or_default() } else { Moves::default() }
 }
 
-async fn list(admin: &mut Admin<TokioRuntime>, output: Output) -> Result<Report, Exit> {
+async fn list(admin: &mut Admin, output: Output) -> Result<Report, Exit> {
     let topics = admin.topics().await?;
     let shows_factor = output.is_json() || output.wants_table();
     let moves = if shows_factor { moves_of(admin, &topics).await } else { Moves::default() };
@@ -144,7 +144,7 @@ async fn list(admin: &mut Admin<TokioRuntime>, output: Output) -> Result<Report,
     Ok(Report::new(table.render(), objects.collect()))
 }
 
-async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Output) -> Result<Report, Exit> {
+async fn describe(admin: &mut Admin, names: &[String], output: Output) -> Result<Report, Exit> {
     let mut topics = if names.is_empty() { admin.topics().await? } else { Vec::new() };
     for name in names {
         topics.push(admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?);

@@ -9,7 +9,6 @@ use crate::times;
 use clap::{Args, value_parser};
 use client::admin::{Admin, OffsetRange, OffsetSpec, TopicPartition, TopicSelection};
 use model::CollectByInsert;
-use runtime_tokio::TokioRuntime;
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -54,7 +53,7 @@ struct Bound {
     all: bool,
 }
 
-pub async fn offsets(admin: &mut Admin<TokioRuntime>, options: &Offsets) -> Result<Report, Exit> {
+pub async fn offsets(admin: &mut Admin, options: &Offsets) -> Result<Report, Exit> {
     let partitions: Vec<TopicPartition> = match options.topics.as_slice() {
         [] => admin.topics().await?.iter().flat_map(|topic| topic.topic_partitions()).collect(),
         selections => admin.selected_partitions(selections).await?,
@@ -100,10 +99,7 @@ pub async fn offsets(admin: &mut Admin<TokioRuntime>, options: &Offsets) -> Resu
     Ok(Report::new(text, objects.into()).with_failures(failures))
 }
 
-pub async fn delete_records(
-    admin: &mut Admin<TokioRuntime>,
-    options: &DeleteRecords,
-) -> Result<Report, Exit> {
+pub async fn delete_records(admin: &mut Admin, options: &DeleteRecords) -> Result<Report, Exit> {
     let partitions = admin.selected_partitions(std::slice::from_ref(&options.topic)).await?;
     let is_policy_known = check_cleanup_policy(admin, &options.topic.topic).await?;
     let (ranges, failures) = split_failures(admin.offset_ranges(&partitions).await?);
@@ -142,7 +138,7 @@ pub async fn delete_records(
 
 /// Fails if the topic is only compacted, because the broker then rejects DeleteRecords. Returns false if the
 /// policy is unknown: a user may have the ACL to delete records, and not the one to describe configs.
-async fn check_cleanup_policy(admin: &mut Admin<TokioRuntime>, topic: &str) -> Result<bool, Exit> {
+async fn check_cleanup_policy(admin: &mut Admin, topic: &str) -> Result<bool, Exit> {
     let policy = match admin.topic_config(topic, "cleanup.policy").await {
         Err(error) if error.is_denied() => None,
         policy => policy?,
@@ -169,7 +165,7 @@ async fn check_cleanup_policy(admin: &mut Admin<TokioRuntime>, topic: &str) -> R
 /// The log start offset that each partition gets. It is never beyond the end in `ranges`, so that records
 /// which arrive during the command stay.
 async fn new_starts(
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     ranges: &BTreeMap<TopicPartition, OffsetRange>,
     bound: &Bound,
 ) -> Result<BTreeMap<TopicPartition, i64>, Exit> {

@@ -32,7 +32,7 @@ pub struct SetReplicas {
 
 pub async fn set(
     rt: &TokioRuntime,
-    admin: &mut Admin<TokioRuntime>,
+    admin: &mut Admin,
     SetReplicas { topic: name, replicas, execute, pace }: &SetReplicas,
 ) -> Result<Report, Exit> {
     let factor = usize::from(*replicas);

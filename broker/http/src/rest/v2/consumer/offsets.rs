@@ -4,7 +4,6 @@ use crate::error::ApiError;
 use crate::rest::admin::{self, Admin};
 use crate::rest::{CLIENT_ID, error};
 use crate::session::Session;
-use crate::session_runtime::SessionRuntime;
 use client::consumer::Progress;
 use client::group::{GroupMetadata, TopicPartition};
 use client::{Endpoint, Link};
@@ -38,7 +37,7 @@ pub(super) type Offsets = BTreeMap<TopicPartition, Committed>;
 pub(super) struct Coordinator {
     session: Session,
     pub group: String,
-    link: Option<Link<SessionRuntime>>,
+    link: Option<Link>,
 }
 
 impl Coordinator {

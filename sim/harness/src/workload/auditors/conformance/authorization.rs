@@ -21,7 +21,6 @@ use serde_json::json;
 use sim_checkers::checkers::admin::conformance::{LISTED_RESOURCES, REQUIRED_ACLS};
 use sim_checkers::checkers::security::observed::{Change, Observed};
 use sim_checkers::checkers::security::rules::{self, Caller, Filter};
-use sim_runtime::runtime::SimRuntime;
 use sim_scenario::scenario::security::{ADMIN, UNPRIVILEGED};
 
 const ROUNDS: usize = 3;
@@ -171,7 +170,7 @@ impl<'a> Model<'a> {
     async fn check_rows(
         &self,
         client: &mut Client,
-        connection: &mut Connection<SimRuntime>,
+        connection: &mut Connection,
         rows: Vec<Row>,
     ) -> Option<()> {
         for row in rows {
@@ -205,11 +204,7 @@ impl<'a> Model<'a> {
         Some(())
     }
 
-    async fn check_listings(
-        &self,
-        client: &mut Client,
-        connection: &mut Connection<SimRuntime>,
-    ) -> Option<()> {
+    async fn check_listings(&self, client: &mut Client, connection: &mut Connection) -> Option<()> {
         let visible = |resource_type, name| if self.allows((Describe, resource_type)) { name } else { "" };
         let [topic_bits, _, _, cluster_bits] = RESOURCES.map(|(on, _, _, operations)| {
             let allowed =

@@ -14,7 +14,6 @@ use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthent
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use ring::{digest, hmac};
 use sim_checkers::checkers::admin::conformance::{SASL_FIELDS, SASL_ORDER, SASL_SESSIONS};
-use sim_runtime::runtime::SimRuntime;
 use sim_scenario::scenario::security::{
     ADMIN, NODE, SESSION_MS, STATIC_PASSWORD, is_secured, scram_between_nodes,
 };
@@ -125,7 +124,7 @@ async fn check_sessions(client: &Client, addr: SocketAddr) -> Option<()> {
 /// A connection for one exchange.
 struct Login<'a> {
     client: &'a Client,
-    connection: Connection<SimRuntime>,
+    connection: Connection,
 }
 
 impl<'a> Login<'a> {

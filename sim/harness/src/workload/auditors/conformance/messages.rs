@@ -11,7 +11,6 @@ use model::time::Instant;
 use protocol::{ApiKey, ErrorCode, Frame, Request};
 use records::message::{Fallback, Field, Schema, Type};
 use serde_json::Value;
-use sim_runtime::runtime::SimRuntime;
 use std::pin::Pin;
 
 /// Keys that also set the fields with the same meaning and another name.
@@ -33,7 +32,7 @@ pub(super) struct Api {
     min: i16,
     max: i16,
     schema: &'static Schema,
-    call: fn(&mut Connection<SimRuntime>, i16, Bytes, Instant) -> ResponseFrame<'_>,
+    call: fn(&mut Connection, i16, Bytes, Instant) -> ResponseFrame<'_>,
 }
 
 /// The API of a request, with all versions that a node serves.
@@ -69,7 +68,7 @@ impl Api {
     pub(super) async fn send(
         self,
         client: &mut Client,
-        connection: &mut Connection<SimRuntime>,
+        connection: &mut Connection,
         request: &Value,
     ) -> Option<Response> {
         let version = client.stream.between(self.min as u64, self.max as u64) as i16;

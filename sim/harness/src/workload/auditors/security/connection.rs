@@ -13,7 +13,6 @@ use runtime::Runtime;
 use sasl::{ClientCredentials, ClientStep, SaslClient};
 use sim_checkers::checkers::security::observed::{Credential, Login, Observed};
 use sim_checkers::time::START;
-use sim_runtime::runtime::SimRuntime;
 use std::net::SocketAddr;
 
 /// Timeout for connecting.
@@ -42,7 +41,7 @@ impl Listener {
 
 /// A connection, with its login and its fetch session.
 pub(super) struct UserConnection {
-    connection: Connection<SimRuntime>,
+    connection: Connection,
     pub(super) listener: Listener,
     /// When the latest login was accepted, on the true clock.
     pub(super) logged_in: Instant,

@@ -14,7 +14,6 @@ use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesReques
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::controller_registrations::Step;
 use sim_checkers::checkers::quorum::voter_sets::Observed;
-use sim_runtime::runtime::SimRuntime;
 
 /// The IDs of the controllers that do not run.
 const STOPPED: [i32; 3] = [1001, 1002, 1003];
@@ -64,7 +63,7 @@ pub(super) async fn settle(client: &Client, leader: i32) -> Option<()> {
 }
 
 /// Registers a controller that has the leader's features and no listeners.
-async fn register(client: &Client, leader: &mut Connection<SimRuntime>, id: i32) -> Option<()> {
+async fn register(client: &Client, leader: &mut Connection, id: i32) -> Option<()> {
     let deadline = client.after_ms(REQUEST_MS);
     let request = ApiVersionsRequest {
         client_software_name: "operator".into(),
@@ -90,7 +89,7 @@ async fn register(client: &Client, leader: &mut Connection<SimRuntime>, id: i32)
 }
 
 /// Succeeds if the controller is no longer registered. Raises `metadata.version` if that is too low.
-async fn unregister(client: &Client, leader: &mut Connection<SimRuntime>, id: i32) -> Option<()> {
+async fn unregister(client: &Client, leader: &mut Connection, id: i32) -> Option<()> {
     let (began, deadline) = (client.true_now(), client.after_ms(REQUEST_MS));
     report(client, began, id, Step::Unregistering);
     let response = leader.call(0, &UnregisterControllerRequest { controller_id: id }, deadline).await.ok()?;
