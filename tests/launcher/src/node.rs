@@ -75,7 +75,7 @@ impl Node {
         Err(Error(format!("{} cannot format {}: {cause}", words[0], self.data.display())))
     }
 
-    /// The server's command, for a caller that adds to it. Writes the file of settings if the program has one.
+    /// The server's command, for a caller that adds to it. Writes the program's file of settings, if any.
     pub fn command(&self) -> Result<Command, Error> {
         let words =
             [self.wrapper.clone(), self.words("kafka.Kafka"), self.settings_arguments(None)?].concat();
