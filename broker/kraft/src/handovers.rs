@@ -1,5 +1,5 @@
 //! Planned changes of leader that the active controller decides: preferred elections, and reassignments that
-//! replace the leader at once. It first asks the leaders to begin a handover (`shard::produce::handover`).
+//! replace the leader at once. It first asks the leaders to begin a handover (`shard::replicas::handover`).
 //!
 //! The request is Tidemark's own, and no listener advertises it. It is an Envelope (key 58) without a
 //! principal. Its data has a marker in the place of an API key, then the receiver's incarnation ID, then a

@@ -20,7 +20,7 @@ use model::{BrokerEpoch, PartitionKey};
 use replica::DRAIN_MAX;
 use runtime::{Event, OfflineReason, Runtime};
 use shard::messages::Message;
-use shard::produce::handover::PlannedChange;
+use shard::messages::produce::PlannedChange;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use storage::log_dirs::DirHandles;

@@ -1,12 +1,24 @@
 //! The handle through which other tasks send messages to the shards.
 
+use crate::messages::produce::{BeginHandovers, PlannedChange};
 use crate::messages::{LogStats, Message, StartVerification, VerificationResult, VerificationStart};
-use crate::scrub::ScrubStats;
 use model::PartitionKey;
 use protocol::ErrorCode;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use storage::placements::Placements;
+use sync::Counter;
 use tokio::sync::{mpsc, oneshot};
+
+/// The metrics of the scrub and of the repairs of segments.
+#[derive(Default)]
+pub struct ScrubStats {
+    pub bytes: Counter,
+    pub corrupt_segments: Counter,
+    pub passes: Counter,
+    pub repairs: Counter,
+    pub fetched_bytes: Counter,
+}
 
 /// The senders of all shards, or of those of one log directory.
 #[derive(Clone)]
@@ -92,6 +104,30 @@ impl Shards {
             }
         }
         results
+    }
+
+    /// Begins the handovers. Returns when the followers have the logs, or when `timeout` completes.
+    pub async fn drain(&self, changes: Vec<PlannedChange>, timeout: impl Future<Output = ()>) {
+        let mut by_shard: BTreeMap<usize, Vec<PlannedChange>> = BTreeMap::new();
+        for change in changes {
+            by_shard.entry(self.shard_of(change.partition)).or_default().push(change);
+        }
+        let drained = async {
+            let mut pending = Vec::new();
+            for (shard, changes) in by_shard {
+                let (drained, response) = oneshot::channel();
+                self.send(shard, Message::BeginHandovers(BeginHandovers { changes, drained })).await;
+                pending.push(response);
+            }
+            for response in pending {
+                // A shard that has stopped acknowledges nothing.
+                let _ = response.await;
+            }
+        };
+        tokio::select! { biased;
+            () = drained => {}
+            () = timeout => {}
+        }
     }
 
     /// Sends a message to a shard, waiting while its inbox is full. Returns false if the shard has stopped.

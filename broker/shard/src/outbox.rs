@@ -3,7 +3,7 @@
 //! They are unbounded, so a shard never waits for those tasks. A shard sends at most one message for each
 //! change of a partition.
 
-use super::replica::messages::FetchAssignment;
+use crate::messages::replica::FetchAssignment;
 use model::PartitionKey;
 use replica::Proposal;
 use tokio::sync::mpsc;

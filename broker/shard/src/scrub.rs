@@ -4,10 +4,10 @@
 //! `.tidemark-scrub` has its position, or the end of its last pass. The file is never fsynced: if it is lost
 //! or invalid, a pass starts at the beginning.
 
-use super::Partitions;
-use super::corruption::CorruptionReporter;
-use super::handle::Shards;
-use super::messages::Message;
+use crate::corruption::CorruptionReporter;
+use crate::handle::Shards;
+use crate::messages::Message;
+use crate::messages::cleanup::{ScrubRequest, ScrubStep};
 use bytes::Bytes;
 use log::{ScrubError, ScrubPosition};
 use model::config::BrokerSettings;
@@ -15,9 +15,7 @@ use model::time::Duration;
 use model::{Instant, Offset, PartitionIndex, PartitionKey, TopicId};
 use runtime::{Disk, File, OpenMode, Runtime};
 use std::path::Path;
-use std::pin::Pin;
 use storage::log_dir::LogDir;
-use sync::Counter;
 use tokio::sync::oneshot;
 use tracing::{error, info};
 
@@ -34,68 +32,6 @@ const STEP_BYTES_MIN: u64 = 4 << 10;
 const STEP_BYTES_MAX: u64 = 1 << 20;
 /// The passes over a segment after which failures at differing positions no longer delay the scrub.
 const ATTEMPTS_MAX: usize = 3;
-
-/// The metrics of the scrub and of the repairs of segments.
-#[derive(Default)]
-pub struct ScrubStats {
-    pub bytes: Counter,
-    pub corrupt_segments: Counter,
-    pub passes: Counter,
-    pub repairs: Counter,
-    pub fetched_bytes: Counter,
-}
-
-/// A message of the scrub to a shard.
-pub enum ScrubRequest {
-    /// List the logs that are not empty, each with the base offset of its active segment.
-    List(oneshot::Sender<Vec<(PartitionKey, Offset)>>),
-    /// Plan a step, unless the log has no further segment up to the one at `until`, or is not open.
-    Step {
-        partition: PartitionKey,
-        at: Box<ScrubPosition>,
-        until: Offset,
-        max_bytes: usize,
-        reply: oneshot::Sender<Option<Step>>,
-    },
-}
-
-/// A step, which runs in the task that awaits it.
-pub struct Step {
-    from: ScrubPosition,
-    is_active: bool,
-    work: Work,
-}
-
-type Work = Pin<Box<dyn Future<Output = Result<(ScrubPosition, u64), ScrubError>> + Send>>;
-
-impl ScrubRequest {
-    pub(super) fn serve<D: Disk>(self, partitions: &mut Partitions<D>) {
-        match self {
-            ScrubRequest::List(reply) => {
-                let logs = partitions.values().filter(|it| it.log.segments() > 1 || it.log.size_bytes() > 0);
-                drop(reply.send(logs.map(|it| (it.key, it.log.active_base())).collect()));
-            }
-            ScrubRequest::Step { partition, at, until, max_bytes, reply } => {
-                let at = *at;
-                let step = partitions.get_mut(&partition).and_then(|partition| {
-                    partition.log.attached().record_scrubbed(at);
-                    let log = &partition.log;
-                    let active = || log.scrub_active(at).filter(|_| log.active_base() == until);
-                    let mut step = log.scrub(at, until).or_else(active)?;
-                    if partition.config.cleanup.compact {
-                        step.allow_gap();
-                    }
-                    Some(step)
-                });
-                drop(reply.send(step.map(|step| Step {
-                    from: step.position(),
-                    is_active: step.is_active(),
-                    work: Box::pin(step.run(max_bytes)),
-                })));
-            }
-        }
-    }
-}
 
 /// Starts the task of one log directory, unless its rate is 0.
 pub fn start<R: Runtime>(
@@ -218,7 +154,7 @@ impl<R: Runtime> Scrub<R> {
             let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX) as usize;
             let request = ScrubRequest::Step { partition: key, at: Box::new(at), until, max_bytes, reply };
             self.shards.send(self.shards.shard_of(key), Message::Scrub(Box::new(request))).await;
-            let Some(Step { from, is_active, work }) = response.await.ok()? else { return Some(()) };
+            let Some(ScrubStep { from, is_active, work }) = response.await.ok()? else { return Some(()) };
             // This plan also shows whether the log still has the segment that has failed.
             let segment = (from.base, if is_active { 0 } else { from.size });
             failures.retain(|(failed, _)| *failed == segment);

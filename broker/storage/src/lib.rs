@@ -24,4 +24,4 @@ pub mod placements;
 pub mod recovery_report;
 pub mod saved_log_start;
 pub mod set_aside;
-pub(crate) mod unopened_logs;
+pub mod unopened_logs;

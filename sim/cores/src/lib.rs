@@ -2,7 +2,7 @@
 //!
 //! There is no network, disk or executor: a machine calls its core directly, and the log is a vector.
 //! Reloads, compaction, the loss of uncommitted records and skipped time are operations like the requests.
-//! Only the machines of `tests/log-model` run real logs, on a disk in memory.
+//! Only the shard and the machines of `tests/log-model` run real logs, on a disk in memory.
 
 #[macro_use]
 mod check;
@@ -17,6 +17,7 @@ mod producers;
 mod raft;
 mod registry;
 mod replica;
+mod shard;
 mod share_partition;
 mod share_state;
 mod tiering;
@@ -77,6 +78,7 @@ cores! {
     "log_cleaner": log_model::Model<log_model::Cleaner>, 2_500;
     "log_journal": log_model::Model<log_model::Journal>, 3_000;
     "write_scheduler": write_scheduler::Shard, 40_000;
+    "shard": shard::Broker, 1_500;
     "tiering": tiering::Cluster, 100_000;
 }
 

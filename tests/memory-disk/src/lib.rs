@@ -7,10 +7,12 @@
 #![allow(clippy::disallowed_types, reason = "the state that all handles of a disk share")]
 
 mod executor;
+mod memory_runtime;
 mod operations;
 
 use bytes::Bytes;
 pub use executor::{finish, run};
+pub use memory_runtime::MemoryRuntime;
 use runtime::{DiskError, DiskErrorKind, FsyncResults, FsyncTarget};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

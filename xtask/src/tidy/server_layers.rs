@@ -1,11 +1,36 @@
-//! The order of the modules in `broker/server`: a module imports only those that come before it.
+//! The order of the modules in `broker/server` and `broker/shard`: a module imports only those that come
+//! before it.
 
 use super::{File, Violation};
 
-const SOURCE: &str = "broker/server/src/";
+/// Each crate's top-level modules, lowest first. Its `lib.rs` describes them.
+const CRATES: [(&str, &[&str]); 2] = [("broker/server/src/", SERVER), ("broker/shard/src/", SHARD)];
 
-/// The top-level modules, lowest first. `broker/server/src/lib.rs` describes each.
-const LAYERS: &[&str] = &[
+const SHARD: &[&str] = &[
+    "corruption",
+    "file_records",
+    "idle_fetch_wait",
+    "io_throttler",
+    "pauses",
+    "sequence_gate",
+    "topic_requests",
+    "topic_stats",
+    "watchers",
+    "remote_reads",
+    "messages",
+    "error_codes",
+    "handle",
+    "outbox",
+    "store",
+    "replicas",
+    "requests",
+    "cleanup",
+    "task",
+    "log_cleaner",
+    "scrub",
+];
+
+const SERVER: &[&str] = &[
     "support",
     "diagnostics",
     "quotas",
@@ -30,9 +55,8 @@ const LAYERS: &[&str] = &[
 
 /// Reports each path in `file` that leads to a higher module.
 pub(super) fn check(file: &File) -> Vec<Violation> {
-    let Some(path) = file.path.strip_prefix(SOURCE).and_then(|path| path.strip_suffix(".rs")) else {
-        return Vec::new();
-    };
+    let within = |(source, layers)| Some((file.path.strip_prefix(source)?.strip_suffix(".rs")?, layers));
+    let Some((path, layers)) = CRATES.into_iter().find_map(within) else { return Vec::new() };
     let top = path.split('/').next().unwrap_or(path);
     let (module, is_test) = top
         .strip_suffix("_test")
@@ -40,7 +64,7 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     if module == "lib" {
         return Vec::new();
     }
-    let Some(layer) = LAYERS.iter().position(|name| *name == module) else {
+    let Some(layer) = layers.iter().position(|name| *name == module) else {
         return vec![Violation::new(
             &file.path,
             0,
@@ -56,7 +80,7 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     {
         for rest in roots.iter().flat_map(|root| line.split(root.as_str()).skip(1)) {
             let target = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
-            let why = match LAYERS.iter().position(|name| *name == target) {
+            let why = match layers.iter().position(|name| *name == target) {
                 Some(other) if other <= layer => continue,
                 Some(_) => format!("`{module}` imports `{target}`, which is a higher layer"),
                 // A braced list or a re-export would hide the module from this check.

@@ -1,9 +1,9 @@
-//! Tests of the layer rule for `broker/server`.
+//! Tests of the layer rule for `broker/server` and `broker/shard`.
 
 use super::*;
 
 fn violations(path: &str, text: &str) -> Vec<usize> {
-    let file = File { path: format!("{SOURCE}{path}"), text: text.to_owned() };
+    let file = File { path: format!("broker/server/src/{path}"), text: text.to_owned() };
     check(&file).iter().map(|violation| violation.line).collect()
 }
 
@@ -25,4 +25,11 @@ fn import_of_a_higher_layer_is_rejected_in_every_form() {
 #[test]
 fn module_without_a_layer_is_rejected() {
     assert_eq!(violations("tiered/mod.rs", ""), [0]);
+}
+
+#[test]
+fn part_of_the_shard_imports_only_earlier_parts() {
+    let text = "use crate::store::Store;\nuse crate::requests::Requests;".to_owned();
+    let found = check(&File { path: "broker/shard/src/replicas/roles.rs".to_owned(), text });
+    assert_eq!(Vec::from_iter(found.iter().map(|violation| violation.line)), [2]);
 }

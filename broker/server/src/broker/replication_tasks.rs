@@ -17,7 +17,7 @@ use model::BrokerEpoch;
 use model::config::{BrokerSettings, CleanerSettings};
 use model::time::Duration;
 use runtime::Runtime;
-use shard::cleanup::log_cleaner::{self, AllInSyncAt};
+use shard::log_cleaner::{self, AllInSyncAt};
 use shard::scrub;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -31,7 +31,7 @@ use replica::{Isr, Leadership};
 use runtime::{Event, OfflineReason, Runtime};
 use shard::handle::Shards;
 use shard::messages::Message;
-use shard::replica::messages::{AssignReplica, RemoveReplica, Role};
+use shard::messages::replica::{AssignReplica, RemoveReplica, Role};
 use shard::topic_stats::TopicStatsRegistry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

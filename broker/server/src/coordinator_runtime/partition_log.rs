@@ -15,13 +15,13 @@ use protocol::ErrorCode;
 use records::RecordBytes;
 use records::batch::{BatchBuilder, BatchHeader, Compression, split};
 use runtime::{Acks, Runtime};
-use shard::fetch::messages::{
+use shard::handle::Shards;
+use shard::messages::fetch::WatchedOffset;
+use shard::messages::fetch::{
     DelayFetch, Fetch, FetchPart, Fetched, PartitionRead, Records, ServingReplicas, Wake,
 };
-use shard::fetch::offset_messages::{ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target};
-use shard::handle::Shards;
+use shard::messages::offsets::{ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target};
 use shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
-use shard::purgatory::WatchedOffset;
 use std::future::Future;
 use std::pin::Pin;
 use tokio::sync::oneshot::error::TryRecvError;

@@ -12,7 +12,7 @@ use kraft::handovers::HandoverRequest;
 use protocol::ErrorCode;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use replica::DRAIN_MAX;
-use shard::produce::handover::PlannedChange;
+use shard::messages::produce::PlannedChange;
 use std::sync::Arc;
 
 /// Whether the body of an Envelope request is this request.

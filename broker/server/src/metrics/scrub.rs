@@ -1,7 +1,7 @@
 //! Metrics for the scrub and the repair of closed segments.
 
 use super::prometheus::{MetricType, MetricsWriter};
-use shard::scrub::ScrubStats;
+use shard::handle::ScrubStats;
 
 pub(super) fn write(text: &mut MetricsWriter, stats: &ScrubStats) {
     let counters = [

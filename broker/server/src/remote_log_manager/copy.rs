@@ -7,7 +7,7 @@ use log::{AbortedTransaction, ExportedSegment};
 use model::{EpochStart, Instant, PartitionKey};
 use remote::{ReadAt, RemoteError};
 use runtime::{DiskError, DiskErrorKind, Runtime};
-use shard::tiered::TieredLog;
+use shard::messages::tiered::TieredLog;
 use tiering::{
     Abort, Author, CopyLag, LocalSegment, RemoteSegment, SegmentFacts, SegmentState, TopicPartition,
 };

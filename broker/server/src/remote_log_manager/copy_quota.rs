@@ -5,7 +5,7 @@ use super::schedule::Next;
 use super::{JobError, Manager};
 use crate::remote_tier::Pace;
 use runtime::Runtime;
-use shard::tiered::TieredLog;
+use shard::messages::tiered::TieredLog;
 use tiering::LocalSegment;
 use tokio::sync::{Notify, Semaphore};
 

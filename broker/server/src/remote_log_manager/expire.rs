@@ -8,7 +8,7 @@ use model::{Instant, Offset, PartitionKey};
 use remote::RemoteError;
 use runtime::Runtime;
 use runtime::store::StoreErrorKind;
-use shard::tiered::{TierChange, TieredLog};
+use shard::messages::tiered::{TierChange, TieredLog};
 use tiering::{RemoteSegment, Retention, SegmentState, TopicPartition, deletion_batch};
 
 /// The intervals between two searches for stray objects, each of which lists the partition's objects.

@@ -7,7 +7,7 @@
 use super::{JobError, Manager};
 use model::Offset;
 use runtime::Runtime;
-use shard::tiered::TieredLog;
+use shard::messages::tiered::TieredLog;
 use tiering::SegmentState;
 
 impl<R: Runtime> Manager<R> {

@@ -9,7 +9,7 @@ use model::Offset;
 use model::time::Duration;
 use remote::RemoteError;
 use runtime::Runtime;
-use shard::tiered::TieredLog;
+use shard::messages::tiered::TieredLog;
 use tiering::{RemoteSegment, SegmentState};
 use tracing::warn;
 

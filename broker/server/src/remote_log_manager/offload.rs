@@ -4,8 +4,8 @@ use super::schedule::Next;
 use super::{JobError, Manager, retention};
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::Runtime;
+use shard::messages::tiered::{TierChange, TieredLog};
 use shard::remote_reads::ReplicaView;
-use shard::tiered::{TierChange, TieredLog};
 use std::ops::Range;
 use tiering::{LocalSegment, Retention};
 

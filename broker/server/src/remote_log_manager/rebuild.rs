@@ -12,7 +12,7 @@ use model::{Offset, PartitionKey};
 use records::batch::{BatchHeader, split};
 use remote::RemoteError;
 use runtime::Runtime;
-use shard::tiered::TieredLog;
+use shard::messages::tiered::TieredLog;
 use tiering::{Fit, Gap, Layout, Piece, RemoteSegment, SegmentState};
 use tracing::{error, warn};
 

@@ -2,7 +2,7 @@
 
 use model::time::Duration;
 use model::{Instant, PartitionKey};
-use shard::tiered::LogSummary;
+use shard::messages::tiered::LogSummary;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The backoff after a job's first failure. It doubles up to the maximum.

@@ -15,8 +15,8 @@ use model::{EpochEnd, EpochStart, Offset, PartitionKey};
 use remote::SegmentEnd;
 use runtime::Runtime;
 use shard::messages::Message;
+use shard::messages::replica::{ContinuationSender, ReplicatedData, ReplicatedPart, ReplicatedPayload};
 use shard::remote_reads::{MovedFetch, ReplicaView};
-use shard::replica::messages::{ContinuationSender, ReplicatedData, ReplicatedPart, ReplicatedPayload};
 use std::ops::Range;
 use tiering::{Gap, RemoteSegment};
 

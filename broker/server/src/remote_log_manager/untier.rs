@@ -9,7 +9,7 @@ use super::schedule::Next;
 use super::{JobError, Manager};
 use model::PartitionKey;
 use runtime::Runtime;
-use shard::tiered::{TierChange, TieredLog};
+use shard::messages::tiered::{TierChange, TieredLog};
 
 impl<R: Runtime> Manager<R> {
     pub(super) async fn untier(&self, key: PartitionKey) -> Result<Next, JobError> {

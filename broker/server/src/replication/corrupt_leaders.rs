@@ -11,7 +11,7 @@ use crate::cluster::lost_replicas;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use runtime::Runtime;
-use shard::repair::steps::is_served;
+use shard::messages::repair::is_served;
 use std::collections::BTreeMap;
 use tokio::sync::mpsc;
 use tracing::warn;

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! **A repair deletes no record, and shortens a log only when it no longer counts as a copy**
-//! (`shard::replica::corrupt_logs`):
+//! (`shard::replicas::corrupt_logs`):
 //!
 //! * The controller first removes the replica from the ISR and the ELR, and marks its directory as LOST. The
 //!   mark stays, also through restarts, until the replica has caught up.

@@ -1,4 +1,4 @@
-//! The task that runs the repairs of damaged segments (`shard::repair`): one inspection and one copy at a
+//! The task that runs the repairs of damaged segments (`shard::replicas`): one inspection and one copy at a
 //! time.
 
 use super::corrupt_leaders::{self, Unserved};
@@ -12,9 +12,9 @@ use runtime::Runtime;
 use shard::corruption::CorruptionReporter;
 use shard::handle::Shards;
 use shard::messages::Message;
-use shard::repair::PendingRepair;
-use shard::repair::plan::Membership;
-use shard::repair::steps::BeginStep;
+use shard::messages::repair::BeginStep;
+use shard::messages::repair::Membership;
+use shard::messages::repair::PendingRepair;
 use std::collections::{BTreeMap, VecDeque};
 use tokio::sync::{mpsc, oneshot};
 

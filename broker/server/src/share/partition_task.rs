@@ -9,7 +9,7 @@ use model::config::ShareOffsetReset;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Timestamp};
 use protocol::ErrorCode;
-use shard::fetch::offset_messages::Target;
+use shard::messages::offsets::Target;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tracing::debug;

@@ -9,7 +9,7 @@ use ::coordinator::share_state::{SharePartitionKey, StateBatch, StateChanges, St
 use model::time::Duration;
 use model::{LeaderEpoch, Offset};
 use protocol::ErrorCode;
-use shard::fetch::offset_messages::Target;
+use shard::messages::offsets::Target;
 use std::sync::Arc;
 use tracing::warn;
 

@@ -1,7 +1,8 @@
 //! Divides the process's file descriptor limit between connections, segment files and a reserve.
 //!
-//! Each connection uses one descriptor, and so does each log that is being written (`shard::open_files`).
-//! Index files and directories are open only while in use, and count against the reserve.
+//! Each connection uses one descriptor, and so does each log that is being written
+//! (`shard::store::open_files`). Index files and directories are open only while in use, and count against
+//! the reserve.
 
 use storage::fd_permits::PER_SHARD_MAX;
 

@@ -1,9 +1,12 @@
-//! Removal of records: retention, DeleteRecords and compaction.
+//! The cleanup: retention, compaction, the expiry of producers, and a shard's steps of repairs, of the scrub
+//! and of tiered storage. It reads views of the logs, and submits operations to the store.
 
-pub(crate) mod compaction;
-pub(crate) mod delete_records;
-pub mod io_throttler;
-pub mod log_cleaner;
-pub(crate) mod log_start;
-pub mod messages;
-pub(crate) mod retention;
+mod compaction;
+mod repair_steps;
+mod retention;
+mod retention_schedule;
+mod rewrite_host;
+mod state;
+mod tiered;
+
+pub(crate) use state::Cleanup;

@@ -15,7 +15,7 @@ use model::time::Duration;
 use model::{BrokerId, PartitionKey};
 use runtime::{Disk, DiskError, Event, OfflineReason, Runtime};
 use shard::messages::Message;
-use shard::replica::moving::{CloseRequest, MoveStep, Released};
+use shard::messages::moves::{CloseRequest, MoveStep, Released};
 use std::path::Path;
 use storage::checkpoints::ClosedLog;
 use storage::dir_failure::dir_failed_error;

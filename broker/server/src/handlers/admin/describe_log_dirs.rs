@@ -30,7 +30,7 @@ use protocol::messages::describe_log_dirs::{
     DescribeLogDirsTopic,
 };
 use shard::messages::LogStats;
-use shard::repair::plan::Obstacle;
+use shard::messages::repair::Obstacle;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use storage::disk_state::Sample;

@@ -24,8 +24,8 @@ use protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
 use protocol::{ApiKey, ErrorCode};
-use shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
 use shard::messages::Message;
+use shard::messages::cleanup::{DeletePart, DeleteRecords, Deleted};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -21,7 +21,7 @@ use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse,
 };
 use shard::messages::Message;
-use shard::produce::describe_producers::{ActiveProducer, DescribeProducers, Described};
+use shard::messages::producers::{ActiveProducer, DescribeProducers, Described};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 

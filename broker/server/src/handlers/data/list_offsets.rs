@@ -33,7 +33,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
     ListOffsetsTopicResponse,
 };
-use shard::fetch::offset_messages::{FoundOffset, Listing, OffsetRequester, OffsetSearch, Target};
+use shard::messages::offsets::{FoundOffset, Listing, OffsetRequester, OffsetSearch, Target};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;

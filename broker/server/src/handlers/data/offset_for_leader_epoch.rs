@@ -27,7 +27,7 @@ use protocol::messages::offset_for_leader_epoch::{
     DEBUGGER, EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopic, OffsetForLeaderTopicResult,
 };
-use shard::fetch::offset_messages::{Listing, OffsetRequester, Target};
+use shard::messages::offsets::{Listing, OffsetRequester, Target};
 use std::sync::Arc;
 
 pub(crate) async fn apply(

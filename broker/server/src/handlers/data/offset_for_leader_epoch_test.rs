@@ -2,7 +2,7 @@
 
 use super::*;
 use model::{Offset, Timestamp};
-use shard::fetch::offset_messages::FoundOffset;
+use shard::messages::offsets::FoundOffset;
 
 fn response_for(result: Result<Listing, ErrorCode>) -> (i16, i32, i64) {
     let initial = ErrorCode::KafkaStorageError as i16;

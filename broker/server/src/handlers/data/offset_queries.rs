@@ -3,8 +3,8 @@
 use crate::context::Context;
 use model::{LeaderEpoch, PartitionKey};
 use protocol::ErrorCode;
-use shard::fetch::offset_messages::{ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target};
 use shard::messages::Message;
+use shard::messages::offsets::{ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target};
 use tokio::sync::oneshot;
 
 /// The offset lookups of one request. `P` is a position in the response.

@@ -9,7 +9,7 @@ use super::session::FollowerSession;
 use controller::ClusterImage;
 use model::time::Duration;
 use model::{BrokerId, Instant, PartitionKey};
-use shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
+use shard::messages::replica::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use storage::disk_space::DiskSpaceMonitor;
 use tracing::{info, warn};
 

@@ -8,7 +8,7 @@ use super::session::FollowerSession;
 use model::PartitionKey;
 use shard::handle::Shards;
 use shard::messages::Message;
-use shard::replica::messages::{
+use shard::messages::replica::{
     ContinuationSender, Continuations, FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart,
     ReplicatedPayload,
 };

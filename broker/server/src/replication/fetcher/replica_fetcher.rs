@@ -37,8 +37,8 @@ use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest,
 use runtime::Runtime;
 use shard::handle::Shards;
 use shard::idle_fetch_wait::idle_fetch_wait;
+use shard::messages::replica::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use shard::remote_reads::MovedFetch;
-use shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use std::collections::VecDeque;
 use std::future::Future;
 use std::ops::RangeInclusive;

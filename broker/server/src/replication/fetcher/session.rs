@@ -12,7 +12,7 @@
 //! data again. The type is pure: the caller reports requests and responses.
 
 use model::{Instant, PartitionKey};
-use shard::replica::messages::FetchPosition;
+use shard::messages::replica::FetchPosition;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The session fields and partitions of one fetch request.

@@ -6,7 +6,7 @@ use super::session::FollowerSession;
 use crate::quotas::{Limit, QuotaType, Quotas, Throttle};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
-use shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
+use shard::messages::replica::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use std::collections::BTreeMap;
 
 /// Maximum delay before the throttle is checked again, since it may have been lifted.

@@ -6,9 +6,9 @@ use crate::context::{ColdReads, Context};
 use crate::quotas::{Limit, QuotaType, Throttle};
 use model::{BrokerEpoch, BrokerId, Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
-use shard::fetch::messages::{DelayFetch, FetchPart, PartitionRead, Records, Wake};
 use shard::messages::Message;
-use shard::purgatory::WatchedOffset;
+use shard::messages::fetch::WatchedOffset;
+use shard::messages::fetch::{DelayFetch, FetchPart, PartitionRead, Records, Wake};
 use tokio::sync::mpsc;
 
 /// The throttle of the followers that fetch from this broker, if a limit is in use.

@@ -5,8 +5,8 @@ use super::slots::{CountedRead, FetchSlot, query_shards};
 use crate::context::Context;
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use protocol::ErrorCode;
-use shard::fetch::messages::{PartitionRead, Records};
-use shard::fetch::watchers::Watcher;
+use shard::messages::fetch::{PartitionRead, Records};
+use shard::watchers::Watcher;
 use sync::{Lease, Pool};
 use tokio::sync::OwnedSemaphorePermit;
 

@@ -11,7 +11,7 @@ use crate::support::client_pools::UNPOOLED_BYTES;
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use protocol::ErrorCode;
-use shard::fetch::messages::{FetchPart, PartitionRead, Records, ReplicaFetch, ServingReplicas};
+use shard::messages::fetch::{FetchPart, PartitionRead, Records, ReplicaFetch, ServingReplicas};
 use std::task::{Context, Poll, Waker};
 use sync::Pool;
 

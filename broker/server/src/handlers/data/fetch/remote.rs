@@ -4,7 +4,7 @@ use crate::context::Context;
 use model::Instant;
 use model::time::Duration;
 use protocol::ErrorCode;
-use shard::fetch::messages::{PartitionRead, Records, RemoteRead};
+use shard::messages::fetch::{PartitionRead, Records, RemoteRead};
 use shard::remote_reads::{Pending, Receipt};
 use std::collections::btree_map::OccupiedEntry;
 use std::collections::{BTreeMap, VecDeque};

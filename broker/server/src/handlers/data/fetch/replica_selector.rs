@@ -10,7 +10,7 @@ use model::{BrokerId, Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::offset_for_leader_epoch::DEBUGGER;
-use shard::fetch::messages::{PartitionRead, Records, ServingReplicas};
+use shard::messages::fetch::{PartitionRead, Records, ServingReplicas};
 use std::cmp::Reverse;
 
 /// The first version in which a consumer can fetch from a follower (KIP-392).

@@ -20,8 +20,8 @@ use protocol::messages::fetch::{
 };
 use records::RecordBytes;
 use runtime::Event;
-use shard::fetch::messages::{LogDivergence, PartitionRead, Records};
 use shard::file_records::FileRecords;
+use shard::messages::fetch::{LogDivergence, PartitionRead, Records};
 use shard::topic_stats::TopicStats;
 use std::sync::Arc;
 use sync::{Lease, Pool};

@@ -17,8 +17,8 @@ use model::BrokerId;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
-use shard::fetch::messages::{PartitionRead, Records, Wake};
-use shard::purgatory::WatchedOffset;
+use shard::messages::fetch::WatchedOffset;
+use shard::messages::fetch::{PartitionRead, Records, Wake};
 use tokio::sync::oneshot;
 
 /// Maximum bytes of records in one response, regardless of the request and `fetch.max.bytes`. It bounds a

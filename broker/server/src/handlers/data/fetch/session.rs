@@ -15,7 +15,7 @@
 //!
 //! A fetch reads only the session's *active* partitions. A partition becomes idle when the client has all of
 //! its records and offsets, and active again when the client lists it or its shard reports a change
-//! (`shard::fetch::watchers`). Idle partitions are also read in turn, once in each refresh period. That tells
+//! (`shard::watchers`). Idle partitions are also read in turn, once in each refresh period. That tells
 //! a leader that its follower is alive, and a consumer that its replica has lost contact with the others.
 //!
 //! A follower that has received records lists or removes their partition in its next request. A request that
@@ -26,7 +26,7 @@ use model::time::Duration;
 use model::{Instant, Offset, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, PartitionData};
-use shard::fetch::watchers::{Subscription, Watcher};
+use shard::watchers::{Subscription, Watcher};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::mpsc;

@@ -9,9 +9,9 @@ use model::security::AclOperation;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchPartition;
-use shard::fetch::messages::{Fetch, FetchPart, Fetched, PartitionRead, ReplicaFetch, ServingReplicas};
-use shard::fetch::watchers::Watcher;
 use shard::messages::Message;
+use shard::messages::fetch::{Fetch, FetchPart, Fetched, PartitionRead, ReplicaFetch, ServingReplicas};
+use shard::watchers::Watcher;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 

@@ -8,9 +8,9 @@
 use crate::context::Context;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
-use shard::fetch::messages::DelayFetch;
 use shard::messages::Message;
-use shard::purgatory::WatchedOffset;
+use shard::messages::fetch::DelayFetch;
+use shard::messages::fetch::WatchedOffset;
 use std::collections::BTreeMap;
 use tokio::sync::mpsc;
 
