@@ -86,12 +86,12 @@ impl Replicas {
     /// Whether a request to close the log need not wait any longer.
     pub fn has_settled<D: Disk>(&self, store: &Store<D>, key: PartitionKey, now: Instant) -> bool {
         let Ok(partition) = self.online(store, key) else { return true };
-        !self.settling.contains(&key) || partition.settles_until <= Some(now) || is_settled(store, &partition)
+        self.is_stopping || partition.settles_until <= Some(now) || is_settled(store, &partition)
     }
 
     /// Lets no request to close a log wait, because the shard stops.
     pub fn stop_settling(&mut self) {
-        self.settling.clear();
+        self.is_stopping = true;
     }
 
     fn release<D: Disk>(&mut self, store: &mut Store<D>, key: PartitionKey, request: CloseRequest) {

@@ -35,6 +35,8 @@ pub struct Replicas {
     pub(super) suspects: BTreeSet<PartitionKey>,
     /// The logs that may be settling for a move.
     pub(super) settling: BTreeSet<PartitionKey>,
+    /// Whether the shard is stopping, and so runs no timer.
+    pub(super) is_stopping: bool,
     /// The effects of the followers' positions in the fetch that is being served, each with whether its
     /// follower has records before the log start, if the log may have lost its first segments.
     pub(super) fetched: Vec<(PartitionKey, Step, Option<bool>)>,
@@ -169,6 +171,7 @@ impl Replicas {
             leaving: Vec::new(),
             suspects: BTreeSet::new(),
             settling: BTreeSet::new(),
+            is_stopping: false,
             fetched: Vec::new(),
             handovers_end: now,
             shutdown: None,

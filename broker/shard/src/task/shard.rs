@@ -242,7 +242,9 @@ impl<R: Runtime> Shard<R> {
             Operation::Message(Message::Move(_, step)) => match *step {
                 MoveStep::Round { copy, suspect, reply } => {
                     suspect.into_iter().for_each(|offset| replicas.suspect(store, key, offset, now));
-                    replicas.begin_round(store, key, copy).map(|start| reply.send(start));
+                    if let Some(start) = replicas.begin_round(store, key, copy) {
+                        let _ = reply.send(start);
+                    }
                 }
                 MoveStep::Close(request) => return replicas.close_for_move(store, key, request, now),
                 MoveStep::ShareGate(gate) => requests.share_gate(key, gate, now),
@@ -343,7 +345,9 @@ impl<R: Runtime> Shard<R> {
             }
             Report::StartMoved { key, is_published, has_lost_remote_prefix } => {
                 // A replica of a former tiered topic has lacked only the records of that prefix.
-                has_lost_remote_prefix.then(|| replicas.set_lacks_records(key, false));
+                if has_lost_remote_prefix {
+                    replicas.set_lacks_records(key, false);
+                }
                 replicas.start_moved(store, key, is_published);
             }
             Report::Failed => requests.evict_all(replicas),

@@ -96,6 +96,10 @@ impl Fixture {
     }
 
     fn produce(&self, acks: Acks) -> Receiver<Vec<Produced>> {
+        self.send(|done| self.request(acks, done))
+    }
+
+    fn request(&self, acks: Acks, done: oneshot::Sender<Vec<Produced>>) -> Message {
         let mut builder = BatchBuilder::produced();
         builder.push(Timestamp(self.rt.wall_ms()), None, Some(b"value"));
         let (slot, keeps_alive, zstd, validated, faults_max, led_in, base_offset, transaction) =
@@ -114,9 +118,7 @@ impl Fixture {
             transaction,
         }];
         let (deadline, applied) = (self.rt.now() + Duration::from_secs(5), oneshot::channel().0);
-        self.send(|done| {
-            Message::Produce(Produce { parts, acks, has_request_quota: false, deadline, applied, done })
-        })
+        Message::Produce(Produce { parts, acks, has_request_quota: false, deadline, applied, done })
     }
 
     /// The base offset, or the error.
@@ -231,6 +233,22 @@ fn moving_log_is_released_with_its_committed_records() {
     assert_eq!(released.try_recv().unwrap().log.high_watermark, Offset(1));
     assert_eq!(shard.result(response), Ok(Offset(0)));
     assert_eq!(shard.fetch(0, None), Err(ErrorCode::NotLeaderOrFollower));
+}
+
+#[test]
+fn stop_does_not_wait_for_a_move_that_was_queued_behind_an_append() {
+    let (shard, copies) = (Fixture::leading(&[ME, OTHER]), Generations::default());
+    let step = |step| Message::Move(KEY, Box::new(step));
+    shard.call(|reply| step(MoveStep::Round { copy: copies.current(), suspect: None, reply }));
+    let (copy, partition_epoch, (reply, released)) =
+        (copies.current(), PartitionEpoch(1), oneshot::channel());
+    let close = step(MoveStep::Close(CloseRequest { copy, partition_epoch, has_waited: false, reply }));
+
+    // The shard gets the three messages in one turn.
+    assert!(shard.inbox.try_send(shard.request(Acks::All, oneshot::channel().0)).is_ok());
+    assert!(shard.inbox.try_send(close).is_ok());
+    assert!(shard.call(Message::Stop));
+    assert!(shard.rt.block_on(released).is_err());
 }
 
 #[test]
