@@ -89,6 +89,13 @@ impl NeedingLogs {
         });
     }
 
+    /// Whether a log needs `oldest`, which is the journal's oldest file. While the same log does, the answer
+    /// takes constant time.
+    pub(super) fn need(&mut self, oldest: u64) -> bool {
+        let needs = |log: &SharedNeeds| log.0.with(|it| it.files.front().is_some_and(|it| it.0 <= oldest));
+        self.0.iter().position(needs).map(|found| self.0.swap(0, found)).is_some()
+    }
+
     /// The lowest file that any log needs.
     pub(super) fn lowest(&mut self) -> Option<u64> {
         let mut lowest = None;

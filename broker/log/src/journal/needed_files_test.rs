@@ -13,6 +13,7 @@ fn file_is_needed_until_the_recovery_point_reaches_its_last_entry() {
     assert_eq!([19, 20, 30].map(|offset| log.lowest_above(Offset(offset))), [Some(3), Some(5), None]);
     for (recovery_point, lowest) in [(10, 3), (20, 5), (30, 6)] {
         log.release(Offset(recovery_point));
+        assert_eq!([lowest - 1, lowest].map(|file| all.need(file)), [false, true]);
         assert_eq!(all.lowest(), Some(lowest));
     }
     all.add(&log.share(), 7, Offset(40));

@@ -259,7 +259,7 @@ impl<D: Disk> JournalWriter<D> {
     /// Returns `None` if the journal has its maximum size.
     fn plan_next_file(&mut self, random: impl FnOnce() -> u64, bytes: u64) -> Option<NextFile> {
         let is_inactive = self.files.len() > usize::from(self.active.is_some());
-        let spare = (is_inactive && self.spares() > 0).then(|| self.files[0].id);
+        let spare = (is_inactive && !self.logs.need(self.files[0].id.number)).then(|| self.files[0].id);
         let id = || FileId { number: self.next_number, salt: random() };
         (spare.is_some() || self.files.len() < self.files_max).then(id).map(|id| NextFile {
             id,

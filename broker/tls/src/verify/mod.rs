@@ -23,7 +23,7 @@ use crate::der::{self, BIT_STRING};
 use crate::signature::KeyType;
 use crate::store::StoreError;
 use openssl::pkey::{PKey, Public};
-use openssl::x509::{X509ExtendedKeyUsage as Purposes, X509KeyUsage};
+use openssl::x509::{X509, X509ExtendedKeyUsage as Purposes, X509KeyUsage};
 use rejection::{Defect, quote};
 use rustls::DistinguishedName;
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -63,8 +63,11 @@ impl Trust {
         if store.is_empty() {
             return Err(StoreError::NoCertificate);
         }
-        let certificates: Option<Vec<_>> = store.iter().map(|der| Certificate::parse(der)).collect();
-        let certificates = certificates.ok_or(StoreError::Corrupt("certificate"))?;
+        // One certificate that breaks the rules of X.509 must not make a whole CA bundle unusable.
+        let certificates: Vec<_> = store.iter().filter_map(|der| Certificate::parse(der)).collect();
+        if certificates.is_empty() || store.iter().any(|der| X509::from_der(der).is_err()) {
+            return Err(StoreError::Corrupt("certificate"));
+        }
         let mut issuer_names: Vec<DistinguishedName> =
             certificates.iter().map(|certificate| certificate.encoded_subject().into()).collect();
         if issuer_names.iter().map(|name| name.as_ref().len() + 2).sum::<usize>() > ISSUER_NAMES_BYTES_MAX {

@@ -71,6 +71,15 @@ fn an_invalid_chain_is_rejected_on_both_sides() {
 }
 
 #[test]
+fn a_certificate_with_a_repeated_extension_does_not_affect_the_rest_of_its_truststore() {
+    let (sound, mut odd) = (issuer::ca("CN=sound"), issuer::ca("CN=odd"));
+    odd.extensions.push(odd.extensions[0].clone());
+    let store = || [&odd, &sound].map(|ca| CertificateDer::from(ca.signed_by(ca))).to_vec();
+    assert_eq!(Trust::new(store()).unwrap().certificates.len(), 1);
+    assert!(Trust::new([store(), vec![vec![0x30, 0].into()]].concat()).is_err());
+}
+
+#[test]
 fn a_ca_certificate_may_be_a_peers_own() {
     let pairs = "keystore.location=ca-as-leaf.pem;client.auth=required";
     assert_eq!(
