@@ -29,7 +29,7 @@ impl<D: Disk> Cleanup<D> {
         &mut self,
         store: &mut Store<D>,
         replicas: &Replicas,
-        wall: Timestamp,
+        wall: &dyn Fn() -> Timestamp,
         now: Instant,
     ) {
         let is_due = self.retention.take_due(now, store.logs().len());
@@ -51,7 +51,7 @@ impl<D: Disk> Cleanup<D> {
         if self.unchecked.is_empty() {
             return;
         }
-        let (wall, mut checks) = (self.retention_time(wall, now), Vec::new());
+        let (wall, mut checks) = (self.retention_time(wall(), now), Vec::new());
         while checks.len() < CHECKS_MAX
             && let Some(key) = self.unchecked.pop_front()
         {

@@ -80,13 +80,13 @@ impl<D: Disk> Cleanup<D> {
         &mut self,
         store: &mut Store<D>,
         requests: &mut Requests,
-        wall: Timestamp,
+        wall: &dyn Fn() -> Timestamp,
         now: Instant,
     ) {
         let (every, due) = self.producer_checks;
         if now >= due {
             self.producer_checks.1 = now + every;
-            store.expire_producers(wall, signed(self.producer_idle_ms), now);
+            store.expire_producers(wall(), signed(self.producer_idle_ms), now);
             requests.expire_producers(now);
         }
     }

@@ -46,7 +46,7 @@ impl Replicas {
         &mut self,
         store: &mut Store<D>,
         (id, part): (PartId, ReplicatedPart),
-        wall: Timestamp,
+        wall: &dyn Fn() -> Timestamp,
         now: Instant,
     ) -> Progress {
         let key = part.partition;
@@ -88,7 +88,7 @@ impl Replicas {
         store: &mut Store<D>,
         decision: Decision,
         sequel: Result<Sequel, NotApplied>,
-        wall: Timestamp,
+        wall: &dyn Fn() -> Timestamp,
         now: Instant,
     ) -> Progress {
         match &sequel {
@@ -249,7 +249,7 @@ impl Replicas {
         store: &mut Store<D>,
         decision: Decision,
         bytes: &Bytes,
-        wall: Timestamp,
+        wall: &dyn Fn() -> Timestamp,
         now: Instant,
     ) -> Progress {
         let (id, key) = (decision.id, decision.key);
@@ -267,7 +267,7 @@ impl Replicas {
             }
             Some(batches) => {
                 let source = Source::Leader(decision, partition.log.end().0);
-                return store.append(Append { key, batches, wall, source }, now);
+                return store.append(Append { key, batches, wall: wall(), source }, now);
             }
         }
         self.reply_to_fetcher(id, FetchContinuation::Again)

@@ -13,6 +13,7 @@ use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskError, Runtime};
 use scheduler::Priority;
 use std::pin::Pin;
+use storage::checkpoints::LogOffsets;
 use storage::deadline_timer::DeadlineTimer;
 use storage::journal::JournalOutcome;
 use storage::log_dir::LogDir;
@@ -55,8 +56,9 @@ pub enum Outcome<D: Disk> {
     Written(Vec<(PartitionKey, WriteTicket)>, Vec<Result<(), DiskError>>, Option<u64>),
     Job(Box<DetachedLog<D, JobResult>>),
     Opened(PartitionKey, Box<Result<OpenedLog<D>, OpenLogError>>),
-    /// With the log's recovery point.
-    Closed(PartitionKey, Result<Offset, DiskError>),
+    Closed(PartitionKey, Result<LogOffsets, DiskError>),
+    /// The checkpoint task has the offsets of a closed log.
+    CloseRecorded(PartitionKey),
     StartsCheckpointed(Vec<(PartitionKey, Offset)>, Result<(), DiskError>),
     /// The removal of the files below these offsets. A log with many files may have some left.
     SegmentsRemoved(Vec<(PartitionKey, Offset)>, Result<Vec<Removed>, DiskError>),

@@ -192,22 +192,27 @@ impl<D: Disk> Store<D> {
             let (log_start, dir) = (before_loss.unwrap_or(log.log_start()), self.dir.clone());
             self.in_transit.insert(key);
             self.spawn("closing", async move {
-                let permit = dir.fd_permits.open_or_close().await;
+                let _permit = dir.fd_permits.open_or_close().await;
                 let closed = log.close().await;
-                drop(permit);
-                if let Ok(recovery_point) = closed {
-                    dir.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
-                }
-                Outcome::Closed(key, closed)
+                Outcome::Closed(
+                    key,
+                    closed.map(|recovery_point| LogOffsets { name, recovery_point, log_start }),
+                )
             });
         }
         !self.in_transit.is_empty()
     }
 
-    pub(super) fn closed(&mut self, key: PartitionKey, result: Result<Offset, DiskError>) {
-        self.in_transit.remove(&key);
+    pub(super) fn closed(&mut self, key: PartitionKey, result: Result<LogOffsets, DiskError>) {
         match result {
-            Ok(end) => self.report_event(Event::Synced { partition: key, end: DurableEnd(end) }),
+            Ok(offsets) => {
+                self.report_event(Event::Synced { partition: key, end: DurableEnd(offsets.recovery_point) });
+                let checkpoints = self.dir.checkpoints.clone();
+                return self.spawn("closing", async move {
+                    checkpoints.record_closed(offsets).await;
+                    Outcome::CloseRecorded(key)
+                });
+            }
             Err(error) if error.is_shortage() => {
                 warn!(partition = %key, %error, "cannot close a log: {}; the next start will recover it", error.shortage());
                 self.needs_recovery = true;
@@ -217,6 +222,7 @@ impl<D: Disk> Store<D> {
                 self.fail(OfflineReason::SyncFailed);
             }
         }
+        self.in_transit.remove(&key);
     }
 
     /// Whether every log has been closed, so that the next start need not recover any.

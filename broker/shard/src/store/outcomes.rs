@@ -7,7 +7,7 @@ use model::{Instant, PartitionKey, Timestamp};
 use runtime::{Disk, OfflineReason};
 use tracing::{debug, error};
 
-/// The capacity for events that the store keeps after a large group commit.
+/// The capacity for events that the store keeps if it has fewer logs.
 const EVENTS_KEPT: usize = 256;
 
 impl<D: Disk> Store<D> {
@@ -42,6 +42,7 @@ impl<D: Disk> Store<D> {
             Outcome::Job(done) => self.take_back(*done, now),
             Outcome::Opened(key, result) => self.opened(key, result),
             Outcome::Closed(key, result) => self.closed(key, result),
+            Outcome::CloseRecorded(key) => _ = self.in_transit.remove(&key),
             Outcome::StartsCheckpointed(starts, result) => self.starts_checkpointed(starts, result, now),
             Outcome::SegmentsRemoved(logs, result) => self.removals_ended(logs, result),
             Outcome::RetentionChecked(checked) => {
@@ -68,7 +69,7 @@ impl<D: Disk> Store<D> {
             let (key, event) = self.events.pop_front()?;
             self.apply(key, event, now);
             if self.events.is_empty() {
-                self.events.shrink_to(EVENTS_KEPT);
+                self.events.shrink_to(EVENTS_KEPT.max(self.logs.0.len()));
             }
         }
         self.reports.pop_front()

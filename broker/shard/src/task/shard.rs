@@ -113,6 +113,7 @@ impl<R: Runtime> Shard<R> {
             }
             let now = self.advance();
             self.start_io(now);
+            self.end_turn(now);
             deadline = self.io.watch_appends(now).into_iter().fold(self.due(), Instant::min);
         }
     }
@@ -124,14 +125,15 @@ impl<R: Runtime> Shard<R> {
         }
         // The message overtakes only those operations that have to wait.
         self.run_operations();
+        let now = self.rt.now();
         if let Message::AssignReplica(assignment) = &message {
             self.replicas.resign_early(&self.store, assignment);
         }
         match message.ordered_partition() {
             Some(key) => self.store.push(key, Operation::Message(message)),
-            None => self.serve(message, self.rt.now()),
+            None => self.serve(message, now),
         }
-        self.route(self.rt.now());
+        self.route(now);
     }
 
     /// Applies the outcome of some I/O.
@@ -141,11 +143,11 @@ impl<R: Runtime> Shard<R> {
         self.route(now);
     }
 
-    /// Ends a turn: runs the operations and the timed work, and plans their I/O. Returns the time.
+    /// Runs the operations and the timed work, and plans their I/O. Returns the time.
     pub fn advance(&mut self) -> Instant {
         self.run_operations();
         // These steps take negligible time, so one clock reading serves them all.
-        let (wall, now) = (Timestamp(self.rt.wall_ms()), self.rt.now());
+        let now = self.rt.now();
         // A truncation must begin before the log's next I/O does.
         self.run_blocked_operations(now);
         self.requests.expire(&self.replicas, now);
@@ -154,17 +156,22 @@ impl<R: Runtime> Shard<R> {
             self.route(now);
         }
         self.requests.review_produce(&mut self.store, &self.replicas, now);
-        self.cleanup.check_retention(&mut self.store, &self.replicas, wall, now);
+        self.cleanup.check_retention(&mut self.store, &self.replicas, &|| Timestamp(self.rt.wall_ms()), now);
         self.store.plan_upkeep(now);
         self.run_operations();
         self.store.plan_log_starts(now);
         self.plan_writes(true, now);
         self.replicas.start_openings(&mut self.store, now);
+        now
+    }
+
+    /// Does the work of a turn that plans no I/O, and that no I/O has to wait for.
+    pub fn end_turn(&mut self, now: Instant) {
         self.replicas.complete_removals(&self.store);
-        self.cleanup.expire_producers(&mut self.store, &mut self.requests, wall, now);
+        let wall = || Timestamp(self.rt.wall_ms());
+        self.cleanup.expire_producers(&mut self.store, &mut self.requests, &wall, now);
         self.replicas.checkpoint_when_due(&mut self.store, now);
         self.store.report_recovery_points(now);
-        now
     }
 
     /// I/O that the store has planned, for a caller that takes the place of [`Shard::run`].
@@ -233,7 +240,7 @@ impl<R: Runtime> Shard<R> {
                 return requests.append(store, replicas, first, Timestamp(rt.wall_ms()), now);
             }
             Operation::Replicate(id, part) => {
-                return replicas.apply_part(store, (id, part), Timestamp(rt.wall_ms()), now);
+                return replicas.apply_part(store, (id, part), &|| Timestamp(rt.wall_ms()), now);
             }
             Operation::Log(operation) => return store.run(key, operation, now),
             Operation::Verify(pending) => requests.verify(store, replicas, (*pending, Some(key)), now),
@@ -340,7 +347,8 @@ impl<R: Runtime> Shard<R> {
             Report::Truncated(key, removal) => replicas.log_truncated(store, key, removal, now),
             Report::Continue(decision, sequel) => {
                 let key = decision.key;
-                let progress = replicas.continue_part(store, decision, sequel, Timestamp(rt.wall_ms()), now);
+                let progress =
+                    replicas.continue_part(store, decision, sequel, &|| Timestamp(rt.wall_ms()), now);
                 store.resume(key, progress, now);
             }
             Report::StartMoved { key, is_published, has_lost_remote_prefix } => {
@@ -383,7 +391,7 @@ impl<R: Runtime> Shard<R> {
             }
             (Source::Producers(placed), Ok(())) => {
                 replicas.leader_appended(store, key, &batches, now);
-                requests.appended(store, replicas, (key, batches, placed), now);
+                requests.appended(store, replicas, (key, batches, placed), self.rt.now());
             }
             (Source::Producers(placed), Err(_)) => {
                 requests.append_failed(
@@ -395,13 +403,16 @@ impl<R: Runtime> Shard<R> {
                 );
             }
         }
+        // A client pays for no later append of the same outcome.
+        requests.charge(|| self.rt.now());
     }
 
     fn route_change(&mut self, change: Change, now: Instant) {
         let Shard { store, replicas, requests, .. } = self;
         match change {
             Change::Opened(key) => requests.opened(key),
-            Change::Committed(offsets) => requests.committed(store, replicas, offsets, now),
+            // A pause of the process may have ended since `now`, and acks=1 must not overlook it.
+            Change::Committed(offsets) => requests.committed(store, replicas, offsets, self.rt.now()),
             Change::Altered(key) => requests.notify_watchers(key),
             Change::Following(key) => requests.following(key),
             Change::Resigned(key, code, committed) => requests.evict(replicas, key, code, committed),

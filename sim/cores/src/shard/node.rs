@@ -79,7 +79,8 @@ impl Node {
     fn turn(&mut self, input: impl FnOnce(&mut Shard<MemoryRuntime>)) {
         let has_failed = self.dir.failure.has_failed();
         input(&mut self.shard);
-        self.shard.advance();
+        let now = self.shard.advance();
+        self.shard.end_turn(now);
         while let Some(io) = self.shard.next_io() {
             self.has_written_after_failure |=
                 has_failed && !matches!(io, Io::Task("active files" | "retention", _));
