@@ -74,12 +74,15 @@ pub struct OffsetRange {
     pub end: i64,
 }
 
+/// A result for each topic.
+type PerTopic<T> = BTreeMap<String, Result<T, AdminError>>;
+
 impl Admin {
     /// Describes several topics with one request.
     pub fn topics_named<'a>(
         &'a mut self,
         names: &'a [String],
-    ) -> BoxFuture<'a, Result<BTreeMap<String, Result<TopicDescription, AdminError>>, AdminError>> {
+    ) -> BoxFuture<'a, Result<PerTopic<TopicDescription>, AdminError>> {
         Box::pin(async move {
             let topic =
                 |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };

@@ -16,7 +16,9 @@ struct Tickets<'a, D: Disk> {
     journal: (Vec<PartitionKey>, Vec<JournalTicket>),
     /// By priority.
     groups: [SyncGroup<D>; 3],
-    writes: (Vec<FileWrite<D::File>>, Vec<(PartitionKey, WriteTicket)>),
+    writes: Vec<FileWrite<D::File>>,
+    /// One for each of `writes`.
+    write_tickets: Vec<(PartitionKey, WriteTicket)>,
     checks_free_space: bool,
 }
 
@@ -45,8 +47,8 @@ impl<D: Disk> scheduler::Logs for Tickets<'_, D> {
     fn begin_write(&mut self, key: PartitionKey, writes_back: bool) -> bool {
         let begun = self.logs.attached(key).and_then(|stored| stored.log.begin_write(writes_back));
         let Some((write, ticket)) = begun else { return false };
-        self.writes.0.push(write);
-        self.writes.1.push((key, ticket));
+        self.writes.push(write);
+        self.write_tickets.push((key, ticket));
         true
     }
 
@@ -69,14 +71,15 @@ impl<D: Disk> Store<D> {
             draw,
             journal: Default::default(),
             groups: Priority::ALL.map(group),
-            writes: Default::default(),
+            writes: Vec::new(),
+            write_tickets: Vec::new(),
             checks_free_space: false,
         };
         self.scheduler.start_syncs(self.dir.journal.status(), now, &mut tickets);
         if writes {
             self.scheduler.start_writes(now, &mut tickets);
         }
-        let Tickets { journal, groups, writes: (writes, tickets), checks_free_space, .. } = tickets;
+        let Tickets { journal, groups, writes, write_tickets: tickets, checks_free_space, .. } = tickets;
         if !journal.0.is_empty() {
             self.io.push_back(Io::Journal(journal.0, journal.1));
         }
