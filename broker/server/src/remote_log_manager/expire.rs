@@ -76,10 +76,12 @@ impl<R: Runtime> Manager<R> {
             Ok((log, _)) => log,
             Err(next) => return Ok(next),
         };
-        let (now, has_copied, mut strays) = (self.rt.now(), log.summary.active_base > Offset::ZERO, None);
+        // Each replica rolls by itself, so a former leader may have copied a part of the active segment.
+        let may_have_copies = log.view.end > Offset::ZERO;
+        let (now, mut strays) = (self.rt.now(), None);
         let sweep_after =
             |intervals| self.with_memo(key, |it| it.next_sweep = now + self.interval() * intervals);
-        if has_copied && (!self.is_compared(key) || self.with_memo(key, |memo| now >= memo.next_sweep)) {
+        if may_have_copies && (!self.is_compared(key) || self.with_memo(key, |memo| now >= memo.next_sweep)) {
             let (0, rest) = self.rebuild(&log).await? else { return Ok(Next::Soon) };
             strays = Some(rest);
             sweep_after(1);

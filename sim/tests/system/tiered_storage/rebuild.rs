@@ -15,6 +15,7 @@ use std::path::Path;
 
 const NAME: &str = "__remote_log_metadata";
 const EARLIEST: i64 = -2;
+const DELETABLE: &[(&str, &str)] = &[("tidemark.delete.internal.topics.enable", "true")];
 
 fn is_list(path: &Path) -> bool {
     path.to_string_lossy().starts_with(NAME)
@@ -55,6 +56,14 @@ async fn start_without(tiered: &Tiered, is_lost: impl Fn(&Path) -> bool) {
 async fn erase(tiered: &Tiered, is_lost: impl Fn(&Path) -> bool) {
     stop(tiered).await;
     start_without(tiered, is_lost).await;
+}
+
+/// Deletes the list while the brokers run, and gives the leaders time to rebuild it.
+async fn delete_list(tiered: &Tiered) {
+    let request =
+        DeleteTopicsRequest { topic_names: vec![NAME.into()], timeout_ms: 5000, ..Default::default() };
+    assert_eq!(tiered.cluster.call(0, 5, &request).await.responses[0].error_code, 0);
+    tiered.cluster.seconds(30).await;
 }
 
 /// Writes transactions and other records, and waits until the store has all of them. Returns the end offset.
@@ -108,14 +117,29 @@ fn cluster_without_its_list_and_its_segments_serves_every_remote_record() {
 
 #[test]
 fn running_cluster_rebuilds_a_deleted_list_by_itself() {
-    let settings = [("tidemark.delete.internal.topics.enable", "true")];
-    run_with(203, &settings, &[], |mut tiered| async move {
+    run_with(203, DELETABLE, &[], |mut tiered| async move {
         let end = fill(&mut tiered).await;
-        let request =
-            DeleteTopicsRequest { topic_names: vec![NAME.into()], timeout_ms: 5000, ..Default::default() };
-        assert_eq!(tiered.cluster.call(0, 5, &request).await.responses[0].error_code, 0);
-        tiered.cluster.seconds(30).await;
+        delete_list(&tiered).await;
         check(&mut tiered, end).await;
+    });
+}
+
+#[test]
+fn leader_that_has_never_rolled_lists_the_segments_of_its_predecessor_again() {
+    run_with(230, DELETABLE, &[("local.retention.bytes", "-2")], |mut tiered| async move {
+        tiered.elect(&[1, 2, 3]).await;
+        tiered.write(16).await;
+        tiered.copied(3).await;
+        assert_eq!(tiered.configure(&[("internal.segment.bytes", "10000000")]).await, ErrorCode::None);
+        tiered.restart(1, true);
+        tiered.all_in_sync().await;
+        tiered.elect(&[2, 1, 3]).await;
+        assert_eq!((tiered.cluster.leader().await.0, tiered.segments(1)), (1, vec![0]));
+        delete_list(&tiered).await;
+        // The leader deletes only the segments that it has listed.
+        assert_eq!(tiered.cluster.delete(1, 10).await, Ok(10));
+        tiered.copied(1).await;
+        assert_eq!((tiered.objects("").len(), tiered.segments(1)), (3, vec![0]));
     });
 }
 
