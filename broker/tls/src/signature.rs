@@ -1,5 +1,6 @@
 //! The supported keys, and the signatures of handshakes with them.
 
+use openssl::ec::Asn1Flag;
 use openssl::error::ErrorStack;
 use openssl::hash::MessageDigest;
 use openssl::nid::Nid;
@@ -25,7 +26,7 @@ impl KeyType {
             Id::ED25519 => Ok(KeyType::Ed25519),
             Id::RSA if (256..=1024).contains(&key.size()) => Ok(KeyType::Rsa),
             Id::RSA => Err(format!("an RSA key of {} bits", key.bits())),
-            Id::EC => match key.ec_key().ok().and_then(|key| key.group().curve_name()) {
+            Id::EC => match named_curve(key) {
                 Some(curve @ (P256 | Nid::SECP384R1 | Nid::SECP521R1)) => Ok(KeyType::Ec(curve)),
                 curve => {
                     let name = curve.and_then(|curve| curve.short_name().ok());
@@ -39,6 +40,12 @@ impl KeyType {
             )),
         }
     }
+}
+
+/// OpenSSL also names a curve that the key gives by its parameters, but TLS peers reject such a key.
+fn named_curve(key: &PKeyRef<impl HasPublic>) -> Option<Nid> {
+    let key = key.ec_key().ok()?;
+    key.group().curve_name().filter(|_| key.group().asn1_flag() == Asn1Flag::NAMED_CURVE)
 }
 
 /// A way to sign a handshake.

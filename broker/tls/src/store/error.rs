@@ -63,7 +63,10 @@ pub(crate) enum StoreError {
     Iterations(u64),
     #[error("it contains no private key")]
     NoKey,
-    #[error("it contains no certificate")]
+    #[error(
+        "it contains no certificate; convert PKCS#7 with `openssl pkcs7 -print_certs`, and a TRUSTED \
+         CERTIFICATE with `openssl x509`"
+    )]
     NoCertificate,
     #[error(
         "the private key has no certificate; add it to the store, or set ssl.keystore.certificate.chain or \

@@ -44,6 +44,8 @@ pub(super) fn verify(leaf: &Certificate, host: &Host) -> Result<(), Defect> {
     if is_named {
         return Ok(());
     }
+    // An address in the common name does not make the certificate valid for it.
+    let common_name = common_name.filter(|name| name.parse::<IpAddr>().is_err());
     let presented = names.into_iter().chain(common_name.map(|text| format!("CN={text}")));
     Err(Defect::Host { host, presented: presented.take(NAMES_MAX).map(|name| quote(&name)).collect() })
 }

@@ -4,6 +4,7 @@ use super::*;
 use crate::fixtures::*;
 use crate::settings::ring_provider;
 use crate::store::LoadedFiles;
+use openssl::ec::{Asn1Flag, EcGroup, EcKey};
 use openssl::nid::Nid;
 use rustls::pki_types::pem::PemObject;
 use std::sync::Arc;
@@ -77,6 +78,25 @@ fn a_certificate_with_a_repeated_extension_does_not_affect_the_rest_of_its_trust
     let store = || [&odd, &sound].map(|ca| CertificateDer::from(ca.signed_by(ca))).to_vec();
     assert_eq!(Trust::new(store()).unwrap().certificates.len(), 1);
     assert!(Trust::new([store(), vec![vec![0x30, 0].into()]].concat()).is_err());
+}
+
+#[test]
+fn a_key_with_the_parameters_of_its_curve_is_not_supported() {
+    crate::libcrypto::init();
+    let mut group = EcGroup::from_curve_name(Nid::X9_62_PRIME256V1).unwrap();
+    group.set_asn1_flag(Asn1Flag::EXPLICIT_CURVE);
+    let key = EcKey::generate(&group).unwrap();
+    let private = PKey::private_key_from_der(&key.private_key_to_der().unwrap()).unwrap();
+    let public = PKey::public_key_from_der(&key.public_key_to_der().unwrap()).unwrap();
+    for key_type in [KeyType::of(&private), KeyType::of(&public)] {
+        assert_eq!(key_type.unwrap_err(), "an EC key for an unnamed curve");
+    }
+}
+
+#[test]
+fn an_address_in_the_common_name_is_not_offered_as_a_name() {
+    let case = issuer::Case::new(&[issuer::ca("CN=root"), issuer::leaf("CN=10.0.0.1")]).server("10.0.0.1");
+    assert_contains(case.verify().unwrap_err(), "not valid for the host 10.0.0.1, only for []");
 }
 
 #[test]
