@@ -262,6 +262,11 @@ impl Core {
                 Some(PartitionResult::Error(ErrorCode::OffsetOutOfRange)) => {
                     position.out_of_range(&self.config)
                 }
+                // The code is retriable only for a producer. Kafka's consumer reports it too, and a leader
+                // that can repair the batch from another replica returns a storage error instead.
+                Some(PartitionResult::Error(code @ ErrorCode::CorruptMessage)) => {
+                    Err(position.on_fatal_error(code))
+                }
                 Some(PartitionResult::Error(code)) if code.is_retriable() => {
                     stale = true;
                     position.failed(now, &self.config, random);

@@ -120,6 +120,16 @@ fn error_stops_its_partition_and_is_reported_once() {
 }
 
 #[test]
+fn corrupt_log_on_broker_is_reported_and_not_retried() {
+    let (mut core, metadata) = (core(1, 10), metadata(&[1]));
+    let request = next_requests(&mut core, &metadata)[0].1;
+    let results = BTreeMap::from([(key(0), PartitionResult::Error(ErrorCode::CorruptMessage))]);
+    core.handle_response(request, results, NOW, 0);
+    assert_eq!(core.next_error().unwrap().trouble, ConsumeErrorKind::Refused(ErrorCode::CorruptMessage));
+    assert_eq!(core.wake(NOW), None);
+}
+
+#[test]
 fn partition_missing_from_response_is_retried() {
     let (mut core, metadata) = (core(1, 10), metadata(&[1]));
     let request = next_requests(&mut core, &metadata)[0].1;
