@@ -90,9 +90,7 @@ impl Bootstrap {
             let (target, redaction) = self.target(&rt, arguments, client_id).await?;
             let security = target.security.clone();
             let done = command(rt, target).await.map_err(|exit| match (exit, security.last_failure()) {
-                (Exit::Client(why), Some(cause)) if !why.contains(&cause.to_string()) => {
-                    Exit::Client(format!("{why}; {cause}"))
-                }
+                (Exit::Client(why), Some(cause)) => Exit::Client(cause.explain(&why)),
                 (exit, _) => exit,
             });
             done.map_err(|exit| redaction.exit(exit))

@@ -19,6 +19,14 @@ impl AuthenticationError {
     pub fn code(&self) -> ErrorCode {
         ErrorCode::SaslAuthenticationFailed
     }
+
+    /// Adds this cause to the message of a failed call. It takes the place of the code's own text, which would
+    /// blame SASL for a rejected certificate.
+    pub fn explain(&self, message: &str) -> String {
+        let generic = format!("{:?}: {}", self.code(), self.code().description());
+        let message = message.replace(&generic, &self.0).replace(generic.trim_end_matches('.'), &self.0);
+        if message.contains(&self.0) { message } else { format!("{message}; {self}") }
+    }
 }
 
 /// A connection with TLS or SASL could not be opened.
@@ -41,3 +49,7 @@ impl OpenError {
         OpenError::Rejected(AuthenticationError(why.to_string()))
     }
 }
+
+#[cfg(test)]
+#[path = "error_test.rs"]
+mod tests;
