@@ -30,8 +30,10 @@ impl Page {
 
 const README: &str = "README.md";
 
-/// The page of the everyday rows.
+/// The page of the everyday rows and the comparison.
 pub(super) const RESULTS: &str = "docs/results/benchmarks.md";
+/// The page of the rows for scale, recovery and single features.
+const FEATURES: &str = "docs/results/features.md";
 
 /// The name of the generated part of the README.
 const SUMMARY: &str = "summary";
@@ -43,10 +45,8 @@ pub(super) const SETUP: &str = "Setup: ";
 /// The page that has a section.
 pub(super) fn with_section(name: &str) -> &'static str {
     match name {
-        "comparison" => "docs/results/comparison.md",
-        "scale" | "recovery" => "docs/results/scale.md",
-        "registry" | "files" | "log-dirs" | "balancer" | "app" => "docs/results/features.md",
-        tiered::NAME => tiered::PAGE,
+        "scale" | "recovery" | tiered::NAME => FEATURES,
+        "registry" | "files" | "log-dirs" | "balancer" | "app" => FEATURES,
         _ => RESULTS,
     }
 }

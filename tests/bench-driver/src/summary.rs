@@ -6,6 +6,7 @@ use super::charts::{self, Chart};
 use super::page::{self, Page};
 use super::report::{self, Line, markdown};
 use super::results::Results;
+use super::sample::Metric;
 use super::setup::Setup;
 use super::targets;
 use super::workloads::System;
@@ -27,7 +28,10 @@ pub(super) fn write_report(dir: &Path, results: &Results, complete: &[Page], set
 /// Replaces the section for scale, in the checkout at `root`. The reasons for failures stay in the report,
 /// because they may contain paths of this machine.
 pub(super) fn publish_scale(root: &Path, results: &Results, setup: &Setup) -> Outcome {
-    let table = markdown(&for_manual(&results.published().table()));
+    let mut lines = results.published().table();
+    // The manual has the restart times of the group `recovery`, which controls the page cache.
+    lines.retain(|line| !line.iter().any(|cell| cell.as_str() == Metric::LedStopped.label()));
+    let table = markdown(&for_manual(&lines));
     let section = format!("{}{}; commit {}.\n\n{table}", page::SETUP, setup.machine, setup.commit);
     page::record_section(root, Page::Scale.name(), &section)
 }

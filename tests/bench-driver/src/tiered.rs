@@ -1,5 +1,5 @@
 //! Measures tiered storage: remote reads, the produce latency beside uploads, a million remote segments, and
-//! the cost of the feature if it is not used. `docs/results/tiered-storage.md` has the method.
+//! the cost of the feature if it is not used. `docs/results/method.md` has the method.
 //!
 //! The client is the binary's own `tidemark perf`, also for Kafka.
 
@@ -21,7 +21,6 @@ use super::{Outcome, Programs};
 use std::num::NonZeroUsize;
 
 pub(super) const NAME: &str = "tiered";
-pub(super) const PAGE: &str = "docs/results/tiered-storage.md";
 /// The only row that needs Apache Kafka.
 pub(super) const DIRECTORY_READ: &str = "directory-read";
 pub(super) const ROWS: [&str; 5] =
