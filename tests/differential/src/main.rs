@@ -1,10 +1,9 @@
 //! The differential test: sends the same requests to Apache Kafka and to Tidemark and compares the responses.
 //!
 //! [`areas`] generates a case, which is a list of requests as JSON. A [`session`] runs the case on one broker
-//! and returns normalised responses. [`compare`] finds the differences, [`known`] recognises those that
-//! docs/reference/differences-from-kafka.md lists, and [`shrink`] reduces every other one to a minimal case.
-//! [`search`] is the loop around them. docs/internals/test-suites.md describes how to run the test and how to
-//! add an API.
+//! and returns normalised responses. [`compare`] finds the differences, [`known`] recognises the deliberate
+//! ones, and [`shrink`] reduces every other one to a minimal case. [`search`] is the loop around them.
+//! docs/internals/test-suites.md describes how to run the test and how to add an API.
 
 // A test of real processes: it uses sockets, files and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]

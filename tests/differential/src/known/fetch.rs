@@ -8,6 +8,8 @@ use serde_json::Value;
 const MAX_TIMESTAMP: i64 = -3;
 
 pub const KNOWN: &[Known] = &[
+    // Difference `negative-fetch-size`: A byte limit is negative. Kafka fails with UNKNOWN_SERVER_ERROR.
+    // Tidemark treats the limit as 0.
     response("negative-fetch-size", |d| {
         let limits = [d.requested("MaxBytes"), d.requested("PartitionMaxBytes")].concat();
         d.api("Fetch") && d.kafka_has(SERVER_ERROR) && limits.iter().any(|limit| limit.as_i64() < Some(0))

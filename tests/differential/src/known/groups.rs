@@ -29,6 +29,10 @@ pub const KNOWN: &[Known] = &[
         let unwritten = d.api("DescribeGroups") && (d.kafka == "GROUP_ID_NOT_FOUND" || d.kafka == "Dead");
         rejected && (no_group || unwritten || d.api("ListGroups") && d.tidemark.is_null())
     }),
+    // Difference `pending-instance-id`: A client joins with a dynamic member's new id and an instance id.
+    // Kafka fails with UNKNOWN_SERVER_ERROR. Tidemark returns UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID, which
+    // are regular errors of JoinGroup. After UNKNOWN_MEMBER_ID, Java, librdkafka and KafkaJS join without the
+    // id.
     state("pending-instance-id", |d| {
         let was_pending =
             d.earlier.iter().any(|exchange| exchange.kafka["ErrorCode"] == "MEMBER_ID_REQUIRED");
@@ -85,6 +89,9 @@ pub const KNOWN: &[Known] = &[
             && d.tidemark["GroupState"] == "NotReady"
             && d.requested_elements("StatesFilter").iter().any(|state| state.as_str() == Some("notready"))
     }),
+    // Difference `leader-choice`: The group's leader leaves. Kafka picks the next one by the hash of random
+    // member ids, which cannot be reproduced. Tidemark picks deterministically. Any member may be chosen on
+    // Kafka, so a client cannot tell.
     state("leader-choice", |d| {
         let (kafka, tidemark) =
             (find_all(&d.exchange.kafka, "Leader"), find_all(&d.exchange.tidemark, "Leader"));

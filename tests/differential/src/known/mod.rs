@@ -1,7 +1,11 @@
 //! The deliberate differences from Apache Kafka that the test can observe.
 //!
-//! Each id has a row in docs/reference/differences-from-kafka.md, which gives the reason. A rule matches as
-//! little as possible: the API, the field, the values, and the input that causes the difference.
+//! Each id has its reason in one place. If a stock client can meet the difference, that is a row in
+//! docs/reference/differences-from-kafka.md. Otherwise it is a comment directly above the id's first rule,
+//! which begins with "Difference `ID`:".
+//!
+//! A rule matches as little as possible: the API, the field, the values, and the input that causes the
+//! difference.
 
 mod admin;
 mod configs;
@@ -18,7 +22,7 @@ use serde_json::Value;
 
 /// A rule that recognises a listed difference. Several rules may share an id.
 pub struct Known {
-    /// The id in docs/reference/differences-from-kafka.md.
+    /// The id under which the manual, or a comment above the rule, gives the reason.
     pub id: &'static str,
     /// Whether the brokers may be in different states afterwards, which ends the comparison of the case.
     pub changes_state: bool,

@@ -12,7 +12,12 @@ const DELETE_HORIZON: i64 = 64;
 const RESERVED: i64 = 128;
 
 pub const KNOWN: &[Known] = &[
+    // Difference `invalid-batch-error`: A payload cannot be decompressed, a codec is unknown, or a compressed
+    // batch has wrong offset deltas. Kafka fails with UNKNOWN_SERVER_ERROR. Tidemark returns INVALID_RECORD
+    // or another specific error.
     response("invalid-batch-error", |d| d.api("Produce") && d.kafka == SERVER_ERROR && d.tidemark != "NONE"),
+    // Difference `unknown-magic`: A batch has a format above 2, or an unknown codec. Kafka may fail all
+    // partitions of the request. Tidemark fails only that partition, because the other batches are valid.
     state("unknown-magic", |d| {
         let unknown_codec = d.requested("attributes").iter().any(|attributes| **attributes == 7);
         d.api("Produce")
@@ -27,10 +32,16 @@ pub const KNOWN: &[Known] = &[
             && accepted
             && numbers.iter().any(|number| number.as_i64().is_some_and(|number| number < -1))
     }),
+    // Difference `transactional-batch`: A request without a transactional id has a transactional batch with
+    // an invalid header. Kafka fails the request with TRANSACTIONAL_ID_AUTHORIZATION_FAILED. Tidemark fails
+    // only that partition.
     state("transactional-batch", |d| {
         let flagged = d.requested("attributes").iter().any(|attributes| **attributes == TRANSACTIONAL);
         d.api("Produce") && flagged && d.kafka == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
     }),
+    // Difference `malformed-record`: A record's length is wrong, or its timestamp overflows. Kafka accepts
+    // some such records. Tidemark returns INVALID_RECORD, because consumers stop at them, or read a wrong
+    // time.
     state("malformed-record", |d| stricter(d, |batch| !find_all(batch, "length_error").is_empty())),
     state("malformed-record", |d| stricter(d, overflows_a_timestamp)),
     state("unknown-magic", |d| {
@@ -38,15 +49,21 @@ pub const KNOWN: &[Known] = &[
             && d.kafka == "CORRUPT_MESSAGE"
             && d.requested("magic").iter().any(|magic| magic.as_i64() > Some(2))
     }),
+    // Difference `truncated-second-batch`: A second batch is incomplete. Kafka drops it and acknowledges,
+    // which loses its records. Tidemark returns CORRUPT_MESSAGE.
     state("truncated-second-batch", |d| {
         let is_truncated =
             |batch: &&Value| batch["copies"] == 2 && batch["resize"].as_i64().is_some_and(|bytes| bytes < 0);
         let rejected = d.tidemark == "CORRUPT_MESSAGE" || d.tidemark == CLOSED;
         d.api("Produce") && rejected && d.requested("Records").iter().any(is_truncated)
     }),
+    // Difference `negative-producer-epoch`: A batch has a producer id and a negative epoch. Kafka accepts it.
+    // Tidemark returns INVALID_RECORD, because such a producer cannot be fenced.
     state("negative-producer-epoch", |d| {
         stricter(d, |batch| batch["producer_epoch"] == -1 && batch["producer_id"] != -1)
     }),
+    // Difference `renumbered-offsets`: An uncompressed batch has wrong offset deltas. Kafka stores them, so
+    // consumers see wrong offsets. Tidemark renumbers the records.
     response("renumbered-offsets", |d| {
         let misnumbered = |batch: &Value| {
             let mut records = elements(&batch["records"]).iter().enumerate();
@@ -58,6 +75,10 @@ pub const KNOWN: &[Known] = &[
         let is_lookup = d.api("ListOffsets") && d.field() == "Timestamp";
         (is_offset || is_lookup) && produced(d, misnumbered)
     }),
+    // Difference `client-flags`: A client sets a delete horizon, LogAppendTime or a reserved flag. Kafka
+    // keeps the horizon and trusts the header's time, so it may delete tombstones and records early, and it
+    // sometimes clears reserved bits. Tidemark clears the horizon, uses the records' times, and keeps
+    // reserved bits.
     response("client-flags", |d| {
         let without =
             |attributes: &Value, bits: i64| attributes.as_i64().map(|attributes| attributes & !bits);

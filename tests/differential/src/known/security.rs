@@ -12,6 +12,8 @@ pub const KNOWN: &[Known] = &[
         let is_denied = d.tidemark.as_str().is_some_and(|error| error.ends_with("_AUTHORIZATION_FAILED"));
         d.step().api.ends_with("AlterConfigs") && is_invalid && is_denied
     }),
+    // Difference `denied-topic-order`: DescribeTopicPartitions names several denied topics. Kafka lists them
+    // in the order of a hash table, and Tidemark by name. The order has no meaning.
     response("denied-topic-order", |d| {
         d.api("DescribeTopicPartitions") && d.field() == "Name" && swaps_denied_topics(d)
     }),

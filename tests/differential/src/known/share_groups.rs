@@ -5,6 +5,9 @@ use crate::case::find_all;
 use serde_json::Value;
 
 pub const KNOWN: &[Known] = &[
+    // Difference `repeated-state-deletion`: A connection sends its first DeleteShareGroupState for existing
+    // state. Kafka deletes the state, so a delayed request erases newer state. Tidemark returns
+    // COORDINATOR_LOAD_IN_PROGRESS. Only brokers send this request, and Kafka's repeat it on that error.
     response("repeated-state-deletion", |d| {
         d.api("DeleteShareGroupState") && d.errors("NONE", "COORDINATOR_LOAD_IN_PROGRESS")
     }),

@@ -5,6 +5,10 @@ use super::{Known, state};
 const TRANSACTIONAL: i64 = 16;
 
 pub const KNOWN: &[Known] = &[
+    // Difference `stale-verification`: A producer's transactional batch has failed verification, and it then
+    // sends a batch with a higher sequence outside a transaction, or a later one. Kafka returns
+    // OUT_OF_ORDER_SEQUENCE_NUMBER. Tidemark accepts the next sequence, because the failed batch left nothing
+    // in the log.
     state("stale-verification", |d| {
         let is_transactional = |attributes: &&serde_json::Value| **attributes == TRANSACTIONAL;
         // Kafka's state of the failed verification outlasts a batch outside a transaction.
