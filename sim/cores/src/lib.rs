@@ -3,6 +3,37 @@
 //! There is no network, disk or executor: a machine calls its core directly, and the log is a vector.
 //! Reloads, compaction, the loss of uncommitted records and skipped time are operations like the requests.
 //! Only the shard and the machines of `tests/log-model` run real logs, on a disk in memory.
+//!
+//! The header of each machine lists its checks, and what its model does not predict.
+//!
+//! # Timeouts
+//!
+//! A timeout can fire too early, or too late. The table shows which machine, or which invariant of a cluster
+//! run, checks each bound. The machines check theirs across reloads and leader changes. The upper limits of
+//! cluster runs apply only without faults.
+//!
+//! | timeout | not early | not late |
+//! |---|---|---|
+//! | session, JoinGroup and SyncGroup in a classic group | `classic_groups`, I43 | the same |
+//! | session in a consumer, share or streams group | `consumer_groups`, `share_groups`, `streams_groups` | the same |
+//! | revocation in a consumer or streams group, while the member sends heartbeats | `rebalance_timeouts` | the same |
+//! | session, JoinGroup and SyncGroup of a classic member in a consumer group | `rebalance_timeouts` | the same |
+//! | `offsets.retention.minutes` | `offsets`, I46 | the same |
+//! | the lock on a share group's record | `share_partition` | the same |
+//! | a transaction, also while its producer adds partitions | `transactions`, I49 | the same |
+//! | `transactional.id.expiration.ms` | `transactions`, I49 | the same |
+//! | a request that waits for the previous transaction | none | `transactions` |
+//! | `producer.id.expiration.ms` | `producers`, I45 | the same |
+//! | `broker.session.timeout.ms`, `leader.imbalance.check.interval.seconds` | `controller` | the same |
+//! | `replica.lag.time.max.ms` | `replica` | the same |
+//! | a quorum leader without fetches from a majority | `raft` | `raft`, I32 |
+//! | a voter's fetch and election timeouts | none | `raft`; of an election only that it ends |
+//! | the wait of a fetch | I42 | the same |
+//! | `connections.max.reauth.ms`, a delegation token | none | I71 |
+//!
+//! No model has the bounds of `connections.max.idle.ms`, `offsets.commit.timeout.ms`,
+//! `share.coordinator.write.timeout.ms`, `controller.quorum.request.timeout.ms`, or the timeout in a Produce
+//! or admin request. I100 requires a cause when a client's request times out.
 
 #[macro_use]
 mod check;

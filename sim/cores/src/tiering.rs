@@ -3,6 +3,9 @@
 //! A former leader goes on acting as one, each replica reads the metadata topic with its own delay, and any
 //! started copy may finish at any time. No replica may lose an offset that has not expired, or read another
 //! log's record. Total retention deletes only what its limits allow, and all of that.
+//!
+//! The model does not predict the objects, transactions, records of different sizes, or when local retention
+//! or a copy is due.
 
 use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};

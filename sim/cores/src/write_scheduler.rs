@@ -5,6 +5,8 @@
 //! * After a plan, each append that must be durable is covered, or waits for running I/O.
 //! * After two plans, nothing is due, so the shard does not spin.
 //! * Without further appends, the scheduler's own deadlines lead to logs that hold nothing.
+//!
+//! The model does not predict the pace of background work, or which appends bypass the journal.
 
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};

@@ -8,6 +8,9 @@
 //! | `environment` | the disk with its faults, the clock and the checkpoints |
 //! | `process`, `journal` | the start and the end of a broker process, and its journal |
 //! | `partition` | applies an operation to one log and to its model, and compares the two |
+//!
+//! The model does not predict metadata snapshots, the offline tools, or files of Kafka or earlier releases.
+//! After a fault, it does not predict the producers whose segments were deleted.
 
 #[macro_use]
 mod check;

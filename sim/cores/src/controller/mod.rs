@@ -1,5 +1,8 @@
 //! The controller: each request has its specified effect, and the images match the log and its snapshots
 //! through commits, resignations and restarts.
+//!
+//! The model does not predict elections with incomplete logs, elections while `min.insync.replicas` or the
+//! ELR feature changes, or requests with two defects.
 
 #[cfg(test)]
 #[path = "additions_test.rs"]

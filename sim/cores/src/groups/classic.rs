@@ -3,6 +3,8 @@
 //! * An assignment is sent only after it is committed, and a partition has one owner per generation.
 //! * A member of an earlier generation cannot commit.
 //! * Once the faults stop, the group becomes stable and stays so, and every partition is assigned.
+//!
+//! The model does not predict the responses between a stall and the next load.
 
 use super::broker::{Broker, BrokerConfig};
 use super::classic_consumer::{Consumer, Phase, Polled};

@@ -2,6 +2,9 @@
 //!
 //! * No two clients that are members own the same partition.
 //! * Once the faults stop, the members own all partitions that they subscribe to, and no others.
+//!
+//! The model does not predict when a regular expression is resolved. In half of the cases, it does not
+//! predict exact errors and epochs either.
 
 use super::broker::{Broker, BrokerConfig, Described};
 use super::classic_consumer::{Consumer, Phase, Polled};

@@ -4,6 +4,9 @@
 //!   assigned.
 //! * Only an empty group is reset or loses its state.
 //! * Once the faults stop, every partition of a subscribed topic is assigned, and each subscriber has one.
+//!
+//! The model does not predict when a regular expression is resolved. In half of the cases, it does not
+//! predict exact errors and epochs either.
 
 use super::broker::{Broker, BrokerConfig, Described};
 use super::cluster::TOPICS;

@@ -6,6 +6,9 @@
 //! * Only a client that reports offsets gets warm-up tasks.
 //! * A new process gets a stateful task only after its warm-up, also across a failover, and never closes it
 //!   in between.
+//!
+//! The model does not predict when a regular expression is resolved. In half of the cases, it does not
+//! predict exact errors and epochs either.
 
 use super::broker::{Broker, BrokerConfig, Described};
 use super::cluster::TOPICS;

@@ -2,6 +2,8 @@
 //!
 //! * The leader's result for each batch and marker, and the table, are those of the [model](expected).
 //! * The last stable offset and the aborted transactions follow from the batches in the log.
+//!
+//! The model does not predict files, or the limit on producers.
 
 mod expected;
 

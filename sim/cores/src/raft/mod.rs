@@ -1,5 +1,7 @@
 //! The metadata quorum: the invariants of [`cluster`] hold under clock, network, disk and process faults, and
 //! through voter changes.
+//!
+//! The model does not predict the votes of a voter without `quorum-state`.
 
 mod cluster;
 mod expected;

@@ -4,6 +4,8 @@
 //! * An id stands for one schema for ever, and the references of every version can be resolved.
 //! * A request changes exactly the versions and settings that it names, and only in a mode that allows it.
 //! * A new version is accepted exactly if it is compatible, by a model of Avro's rules for these schemas.
+//!
+//! The model does not predict the errors of imports and references, or aliases, metadata and rules.
 
 mod expected;
 

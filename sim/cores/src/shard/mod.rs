@@ -3,6 +3,9 @@
 //!
 //! Each request gets a response. An acknowledged record keeps its offset, also through a power loss if its
 //! topic is durable. With acks=all the follower has it. Nothing is written after the directory has failed.
+//!
+//! The model does not predict compaction, repairs, moves, tiering, changes of the ISR, idempotent and
+//! transactional producers, or which error a request gets.
 
 mod broker;
 mod expected;

@@ -8,6 +8,8 @@
 //! * markers are written exactly for the decisions that are committed and not yet completed;
 //! * transactions time out, and ids expire, at their deadlines;
 //! * once the requests stop, every transaction completes and every request has exactly one response.
+//!
+//! The model does not predict the error of a request that has waited.
 
 mod expected;
 mod history;

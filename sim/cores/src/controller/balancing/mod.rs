@@ -6,6 +6,8 @@
 //!   racks unless it is a drain.
 //! * The copies into a directory always fit.
 //! * After the faults the balancer converges, leaves no record of a move, and then writes nothing.
+//!
+//! The model does not predict which moves a plan has, partitions that grow, or offline directories.
 
 mod disks;
 
