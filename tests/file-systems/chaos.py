@@ -3,6 +3,14 @@
 Each round has a new cluster with one of the layouts. The seed chooses the faults, but not their timing.
 """
 
+# After each fault, the cluster must recover within a minute, and every replica must have every acknowledged
+# record. If a bit changes in a sole replica, the test accepts a report of the corruption, and restores the
+# bit.
+#
+# No checksum covers a batch's offset, length and leader epoch. The run therefore changes the first two only
+# with three nodes, and never the third. After a clean stop, a sole replica does not detect a change of the
+# offsets in its log's last batch, so the run leaves that header alone.
+
 import argparse
 import collections
 import itertools

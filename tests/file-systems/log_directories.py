@@ -4,6 +4,20 @@ Each case has a new cluster of three nodes under the load of confluent-kafka. At
 acknowledged record, and the replicas must have the same bytes.
 """
 
+# Each node has two loop devices. An idempotent producer with acks=all runs throughout, and must get no error.
+# The cases are:
+#
+# - replace-and-move: A device fails with EIO, and only its replicas go offline. The new disk stays offline
+#   until it is formatted, and then its replicas return. All nodes lose power while every replica is moving,
+#   and the moves complete. --cuts adds cuts during moves without a throttle.
+# - full-and-frozen: A disk is filled, and then frozen. Each time only its replicas go offline, and they
+#   return without a restart.
+# - metadata-disk: The disk with the metadata log fails, and the process exits. After a format with
+#   --replacement, the node keeps the replicas of its other disk.
+#
+# CI runs the first two cases on ext4, without further cuts. tests/tests/clients/log_directories.rs has the
+# cases that need no device: an empty mount point, a move by hand, a cordon, and Kafka's tools.
+
 import argparse
 import contextlib
 import functools

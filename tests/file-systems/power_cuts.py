@@ -1,5 +1,18 @@
 """Cuts the power of one broker and of its device, which loses and tears unflushed writes. Needs Linux and root."""
 
+# The power cuts of the other scripts lose only the page cache. This script's device also has a volatile write
+# cache, and needs /dev/fuse. It kills the broker during a random write or flush, and keeps a random part of
+# the unflushed writes: sectors of 512 bytes, blocks or whole writes.
+#
+# The load has small and large batches and transactions, rolls segments, and makes the broker reuse journal
+# files. After each cut, the broker must have every acknowledged record, and a read_committed consumer must
+# get exactly the committed transactions. One restart in four has a further cut. Another has a temporarily
+# unreadable sector in the journal or a segment, which must not make the broker truncate a log.
+#
+# Two controls run first, to show that the test can fail: the device must tear an unflushed write, and a topic
+# without fsync must lose records. CI runs four cuts on ext4. --file-system xfs selects XFS, --set changes a
+# broker setting, and --keep DIR saves the broker's files after a failure.
+
 import argparse
 import collections
 import contextlib

@@ -1,5 +1,21 @@
 """Gives a single node corrupt files, misleading reports of free space, or a symbolic link. Needs Linux and root."""
 
+# Each case names what the node must do:
+#
+# - changed-record: fail the fetch of a batch that the scrub has found corrupt, and serve the other batches.
+# - changed-commit: not load a committed offset in which a bit has changed.
+# - full-compacted-log: roll and compact an active segment that has filled the disk.
+# - xfs-preallocation: use the space that XFS has preallocated before it rejects records.
+# - unknown-size: not report a full disk if the file system reports a size of 0.
+# - unreadable-optional-files: start with a bad sector in .tidemark-boot or replication-offset-checkpoint.
+# - unreadable-checkpoints: exit at a bad sector in the recovery points or log start offsets, and name the
+#   file to remove.
+# - corrupt-directory: start with a corrupt block in a partition's directory, serve the other partitions, and
+#   replace that log after an unclean election.
+# - symbolic-link: remove a link to a partition's directory when the topic is deleted.
+#
+# The two cases with bad sectors need /dev/fuse.
+
 import argparse
 import contextlib
 import functools

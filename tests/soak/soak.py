@@ -3,6 +3,23 @@
 The run has its own network and process namespaces, so all its processes end when the driver does.
 """
 
+# The nodes use SASL_SSL, SCRAM and ACLs. The Java client, Kafka Streams and confluent-kafka use transactions,
+# all four types of group, validated schemas and compaction, at under 200 records per second. Retention is
+# five minutes, and the journal and the tail cache are small, so that they fill early.
+#
+# About once a minute, node 2 or 3 is killed for up to 25 s. Node 1 keeps running, so that it can show a leak.
+# Once it is the active controller, no controller fails over.
+#
+# Three features must make progress under those kills:
+#
+# - Log directories: Just before each kill, the soak starts to move four replicas of each node to its other
+#   directory. Each node must complete a move in every five minutes.
+# - Tiered storage: Three topics share a file:// store, and consumers read their records again after the local
+#   retention. In the second half of the run, each node must copy and serve remote segments, and node 1 must
+#   delete some.
+# - The balancer: After each restart, the soak reassigns a tiered topic with two replicas to nodes 2 and 3.
+#   The balancer must move a replica back to node 1 in every five minutes.
+
 import argparse
 import os
 import random

@@ -1,5 +1,12 @@
 """Computes the verdict of a soak from its stored histories, and prints the results as Markdown."""
 
+# A run fails on a wrong record, offset or count, on an unexpected error, if a process exits, or if a
+# workload, retention or compaction makes no progress.
+#
+# A run of 30 minutes or more also fails if a resource grows. The median of the last quarter may exceed that
+# of the third by 5%, plus 1 MiB of anonymous memory, 5 descriptors, 3 threads or 2 MiB of disk. A killed node
+# may grow by 25%, except on disk.
+
 import argparse
 import sys
 from collections import Counter

@@ -2,6 +2,10 @@
 //!
 //! A part is loaded by its own task. So the load continues when a fetch has timed out, and the next fetch
 //! finds the result.
+//!
+//! A response refers to the one or two cached chunks that have its batches. There are at most eight such
+//! references, and further responses get a copy. A broker evicts a segment when it reads the record that ends
+//! its deletion.
 
 use crate::RemoteError;
 use bytes::Bytes;

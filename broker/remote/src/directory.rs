@@ -6,6 +6,12 @@
 //!
 //! Each request opens the directory by its path. So the store follows a new mount, and neither a stale handle
 //! nor a failed fsync outlasts its request.
+//!
+//! An upload in parts keeps its temporary file open, and renames it through the path, which fails in another
+//! directory. The adapter keeps the store's threads while the path leads to the same device.
+//!
+//! A search of a partition removes the temporary files that have been idle for a day. The last search of a
+//! topic that is deleted or no longer tiered removes all of them.
 
 mod root;
 

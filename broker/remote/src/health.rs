@@ -2,6 +2,14 @@
 //!
 //! The other requests cannot show that, since they have long timeouts and backoffs. So when one of them fails
 //! or waits, a *probe* sends a small request of the same kind, and repeats it until the store responds.
+//!
+//! A probe begins after a failure, or after 2 s without progress. Beside a listing, it reads the owner file,
+//! puts the empty object `tidemark-owner/probe` unless that exists, or deletes an object that does not exist.
+//!
+//! The broker reports the store once a probe has failed for 5 s, or no attempt of a request other than a
+//! completion has got further for 10 s. The first probe that succeeds again ends the outage: the broker drops
+//! the errors of its jobs and reads, and the waiting requests begin again. An idle broker notices an outage
+//! through its listings of the owner.
 
 use crate::requests::{NO_RESPONSE, TIMEOUT};
 use crate::{RemoteStore, owner, valid_key};

@@ -3,6 +3,10 @@
 //!
 //! That file is the store's oldest object, so a lifecycle rule archives it first. A server may also lack
 //! conditional puts. In both cases the generations still let only one cluster change the store.
+//!
+//! An archived file needs the same evidence as a missing one, and stays as it is. Without conditional puts,
+//! the broker writes the file with a plain put. The file has the cluster ID twice, so a byte that changes in
+//! its upload leaves one line intact.
 
 use crate::requests::{Requests, reread};
 use crate::{RemoteError, RemoteStore, valid_key};

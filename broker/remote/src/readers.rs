@@ -1,5 +1,8 @@
 //! Remembers where the latest reads have ended. A sequential reader then needs no offset index, and the
 //! readers share the cache for their chunks and prefetches.
+//!
+//! A reader's prefetch grows by two chunks with each read, up to 16, and continues into the next segments.
+//! The active readers share the cache equally. In a bucket, one request prefetches two chunks.
 
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Uuid};

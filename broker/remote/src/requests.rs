@@ -1,6 +1,17 @@
 //! Gives each request to a store a timeout, and retries it.
 //!
 //! An attempt times out only while it makes no progress, which is the bytes that arrive or leave.
+//!
+//! The first attempt of a read ends after 5 s in which no bytes have arrived, and in a directory after 5 s in
+//! all. That of a put or a part ends after 5 s in which the connection has taken no bytes, and up to 32 s
+//! more for the bytes in the sockets' buffers. The completion of an upload gets 5 minutes.
+//!
+//! A request has five attempts, and its timeout doubles with each. The backoff doubles from 100 ms to 8 s,
+//! with jitter. In a bucket, the requests of an upload in parts are retried for two minutes, so that
+//! throttling repeats a part and not the segment.
+//!
+//! While an attempt other than a completion makes no progress, the request is sent again beside it every 10
+//! s, and the first response counts.
 
 use crate::RemoteError;
 use crate::health::{Health, is_failure};

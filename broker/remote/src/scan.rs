@@ -7,6 +7,10 @@
 //! A span has no checksum either. Where its chunk has one, a batch of a span must also have a known epoch,
 //! and no gap before or after it. Otherwise the scan reads it again from the whole chunk. Spans may overlap
 //! and differ, so only the very bytes that were checked leave the scan.
+//!
+//! The batch's CRC covers its records, its length and the header after the CRC. The magic byte must be 2, and
+//! the object must have the segment's size. Only a chunk's checksum detects an object that was replaced by
+//! another log's, with the same size, offsets and epochs.
 
 use crate::RemoteError;
 use crate::objects::OpenSegment;

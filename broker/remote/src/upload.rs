@@ -2,6 +2,9 @@
 //!
 //! The object with the batches appears only after all of them have been verified. Each object is read
 //! back and compared with its checksums, unless the store has compared them or has returned its own.
+//!
+//! An upload reads its segment as background I/O. A directory store shares the budget for that with a log
+//! directory on the same device.
 
 use crate::requests::{Limits, reread};
 use crate::{RemoteError, RemoteStore, key_of};

@@ -10,6 +10,14 @@
 //!
 //! A fresh copy has the token too. So a broker that starts in a new [`Place`] must not advance first: it
 //! gives the brokers that run time to do so.
+//!
+//! The record with a token ends the deletion of a segment that does not exist, so other readers of the topic
+//! ignore it. After its put, a broker deletes the objects before the previous generation.
+//!
+//! A claim that a retention policy keeps in the store counts as deleted for each broker that has answered it.
+//!
+//! A store without a generation goes to the first cluster that has started all segments of its eight most
+//! recently copied partitions, and of eight for which it lists none.
 
 use crate::segment::{Author, SegmentState, TopicPartition};
 use model::time::Duration;

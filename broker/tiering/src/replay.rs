@@ -1,4 +1,6 @@
 //! Replays `__remote_log_metadata` into the list of each partition's remote segments.
+//!
+//! Each list is ordered by start offset, and a search stops at the highest end of the earlier segments.
 
 use crate::segment::{PARTITION_DELETE_FINISHED, RemoteSegment, SegmentState, TopicPartition};
 use model::{EpochEnd, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};

@@ -2,6 +2,15 @@
 //!
 //! The Java classes in `tests/conformance/kafka` start the clusters and run the tests. This module selects
 //! the tests, distributes them to JVMs, stores the results and writes the page of results.
+//!
+//! The clusters have the test's settings and its number of log directories (`disksPerBroker`), with these
+//! exceptions:
+//!
+//! - A broker has only stable API versions and feature levels.
+//! - A test that stops only the broker of a combined node runs again with dedicated controllers.
+//! - A node starts as after a reboot.
+//! - Tiered storage uses a `file://` directory that all nodes share, in place of the test's Java plugin.
+//! - The command's timeout replaces JUnit's. The timeouts inside the tests still apply.
 
 mod causes;
 pub(super) mod java;

@@ -1,4 +1,8 @@
 //! The top directory of a store: whether its path still leads to the store, and whether it has room.
+//!
+//! Each request reads `tidemark-owner.properties` through the store's path. Once a request has found a
+//! cluster ID, a directory without that ID fails every request. So an empty mount point takes no object, and
+//! its missing objects count as no loss.
 
 use super::unless;
 use crate::owner;

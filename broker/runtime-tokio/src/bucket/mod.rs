@@ -3,6 +3,9 @@
 //! Each bucket has its own threads. Hashing and encrypting a part takes milliseconds, which a thread that
 //! serves clients can neither spare nor wait for. The library's retries are off: its caller would see
 //! neither their errors nor whether they make progress, and the simulator could not run them.
+//!
+//! Signing a part for S3 hashes its 8 MiB in one step. So these threads ask Linux for the shortest time
+//! slice, and a thread that serves a client preempts them.
 
 mod client;
 mod errors;

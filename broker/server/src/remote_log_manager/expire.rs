@@ -1,6 +1,10 @@
 //! The leader's three jobs on the remote prefix. One moves the log start offset, one deletes the segments
 //! below it, and one looks for gaps and stray objects. They do not wait for each other, so retention frees
 //! the disks while the store hangs or keeps an object.
+//!
+//! One run of the deletion takes 64 segments, and continues after an object that the store refuses to delete.
+//! Segments whose deletion has already started come last, from a random one on, so that those which always
+//! fail delay no other.
 
 use super::schedule::Next;
 use super::{JobError, Manager, retention};

@@ -3,6 +3,9 @@
 //!
 //! So does the start of a log that has lost its first segments together with its epochs. The followers would
 //! delete their copies of those records, so the leader first asks them and its store.
+//!
+//! The leader passes first offsets that are in no remote segment only if no replica has them or knows their
+//! epoch, and the store has no unknown object. It waits for a replica that does not respond.
 
 use super::{JobError, Manager};
 use model::Offset;

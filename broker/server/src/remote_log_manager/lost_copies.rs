@@ -2,6 +2,12 @@
 //! replica can delete that segment or a later one.
 //!
 //! The leader uploads the records under a new ID, and then deletes the lost copy.
+//!
+//! It does so if its store lacks an object of the copy twice in a row. That deletion moves no log start
+//! offset.
+//!
+//! First it asks the followers for their local start offsets. Each must still have those records, or rely on
+//! a copy that the leader's store has, since otherwise the leader may have the wrong store.
 
 use super::schedule::{Job, Next};
 use super::{JobError, Manager};

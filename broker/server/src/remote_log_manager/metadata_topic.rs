@@ -1,5 +1,11 @@
 //! Reads `__remote_log_metadata` into the catalog, and appends to it. A broker reads a partition only when
 //! one of its jobs or fetches needs it.
+//!
+//! Each later read begins with the last batch that the broker knows. If that is gone or has another CRC, the
+//! broker forgets the partition's segments and starts again.
+//!
+//! It decodes the records outside the catalog's lock, and only two large fetches at a time, because decoded
+//! records take several times their size.
 
 use super::links::Destination;
 use super::{JobError, Manager};

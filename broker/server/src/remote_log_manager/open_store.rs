@@ -5,6 +5,11 @@
 //! a cluster that has remote segments claims it only if it has one of them, as after a take-over from Kafka.
 //! A cluster without tiered topics claims no directory, since its share may be mounted later. One that has
 //! used a store before claims no empty one, since the right volume may return.
+//!
+//! Without finished copies, a store that has no owner file must have a generation, or be the cluster's first.
+//! An owner's token in `__remote_log_metadata` shows that there was a first one. A cluster claims no second
+//! directory that lacks its segments, because it cannot distinguish a share that has arrived from one that
+//! has gone.
 
 use super::{JobError, Manager, TICK};
 use crate::remote_tier::METADATA_TOPIC;

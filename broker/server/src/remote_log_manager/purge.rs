@@ -2,6 +2,9 @@
 //!
 //! A deleted partition has no leader. So this is the work of the leader of the metadata topic's partition,
 //! and continues after any restart.
+//!
+//! It first confirms that its cluster metadata is current, and lists the objects once more after 120
+//! intervals. A running upload of such a topic stops at its next part.
 
 use super::expire::SWEEP_INTERVALS;
 use super::schedule::Next;

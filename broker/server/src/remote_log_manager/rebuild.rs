@@ -2,6 +2,17 @@
 //!
 //! No record shows such a loss. So each new leader compares the list with the store, and again whenever the
 //! catalog has started again. Only the store's owner lists a segment, because it may then delete that.
+//!
+//! The comparison omits only a log that ends at offset 0. One that has never rolled can have remote segments,
+//! because a former leader may have rolled. A log that has a gap, or is elected, also finishes the started
+//! copies that have their three objects.
+//!
+//! The leader reads 32 manifests at a time, each twice, and commits them as one batch in the order of their
+//! offsets. So the work is linear, and a rebuild that is interrupted continues.
+//!
+//! The records are those of any copy, so Kafka and earlier releases read them. A segment of Tidemark gets the
+//! checksum of the manifest as it is now, and one of Aiven's plugin gets no custom metadata. A segment below
+//! the log start offset is listed too, and then deleted as usual.
 
 use super::schedule::Job;
 use super::sweep::Strays;

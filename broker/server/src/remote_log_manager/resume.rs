@@ -2,6 +2,14 @@
 //!
 //! Until then the replica serves no client, because it would reuse offsets that the store has. Its shard
 //! treats it as a follower of this job.
+//!
+//! Each empty partition with one replica in its ISR passes through this job after a restart. So the job skips
+//! the comparison with the store while the store fails, if the metadata topic has a record about the
+//! partition or a token of the owner. An erased topic has neither.
+//!
+//! The log start offset rises to the one in the last segment's manifest. A log that is empty at offset 0 has
+//! lost its own, and begins no earlier than the first segment in the store. The replica waits while the
+//! newest manifest is unreadable, and lists no segment of a later epoch than its own.
 
 use super::schedule::Next;
 use super::{JobError, Manager, TICK};

@@ -1,4 +1,8 @@
 //! Decides when each job of each partition runs.
+//!
+//! Each kind of job has four turns at a time, which go in the order of the requests. Jobs whose last run has
+//! failed share three of them. A job's failure ends with its next success, or when the job is no longer this
+//! broker's.
 
 use model::time::Duration;
 use model::{Instant, PartitionKey};

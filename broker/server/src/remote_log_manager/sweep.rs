@@ -2,6 +2,11 @@
 //!
 //! Objects of which the metadata topic has no record are left to `rebuild`. That topic may have lost records,
 //! or the cluster may run from an older copy of its data directories.
+//!
+//! The leader lists a partition's objects every 120 intervals. Before it deletes an unknown one, it appends a
+//! record to the metadata topic and reads it back, which shows it every earlier copy. It then reads that
+//! partition of the topic again, and deletes the object if a record has finished its segment's deletion. It
+//! deletes none while the log has a gap, which it reports as a failure.
 
 use super::{JobError, Manager};
 use model::{Offset, PartitionKey, Uuid};

@@ -3,6 +3,9 @@
 //! A transaction's marker may be in any later segment. So a search reads the transaction indexes ahead of its
 //! reader, until one shows that no earlier transaction was open. The reader's next fetch continues it, also
 //! after a timeout.
+//!
+//! The search keeps the transactions that span segments, so a fetch reads only its own segment's index and
+//! those that no earlier fetch has reached. A segment without aborts costs no request.
 
 use super::RemoteTier;
 use super::reads::ReadError;

@@ -1,4 +1,8 @@
 //! Serves fetches and offset lookups from the store, each within a time limit.
+//!
+//! A segment's highest timestamp is only a bound, because DeleteRecords may have removed its record. So
+//! ListOffsets searches the segments of each tier in the order of these bounds, until no further one can have
+//! a later record.
 
 use super::RemoteTier;
 use model::time::Duration;

@@ -48,7 +48,7 @@ pub(super) fn render(kafka_version: &str, rows: &[Row]) -> String {
         "# Apache Kafka's own tests\n\n\
          `cargo xtask conformance kafka` runs the `@ClusterTest` methods of Apache Kafka {kafka_version} on \
          Tidemark, and writes this page.\n\
-         [Kafka's own tests](../../docs/internals/kafka-tests.md) describes the method.\n\n\
+         [Kafka's own tests](../../docs/internals/test-suites.md#kafkas-own-tests) describes the method.\n\n\
          Commits, with the number of tests that last ran on each: {}.\n\n\
          {}\n## Failures\n\n{}\n## Not applicable\n\n{}\n## Suites\n\n{}",
         commits.join(", "),

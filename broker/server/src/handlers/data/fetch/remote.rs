@@ -1,4 +1,14 @@
 //! Reads the partitions of a fetch that are in the object store, side by side.
+//!
+//! A fetch reads up to 16 partitions at a time, and holds none of the permits for local reads. It begins a
+//! read only if the response has room for the partition's limit, or is at most half full. A partition that
+//! fails leaves its room to the next.
+//!
+//! A response that has records waits 20 ms for its other reads. Without local records it waits 0.2 ms more
+//! for each remote partition, because each fetch costs CPU time for all of its partitions.
+//!
+//! Only the first batch of a response may exceed its partition's limit. So a read stops at the header of such
+//! a batch, and continues only while no earlier partition has records.
 
 use crate::context::Context;
 use model::Instant;
