@@ -26,8 +26,7 @@ enum Scope {
 /// The pages whose tables begin each row with names. The other pages describe behaviour.
 const PAGES: &[(&str, Scope)] = &[
     ("apis.md", Scope::Page),
-    ("application-faults.md", Scope::Page),
-    ("application-findings.md", Scope::Page),
+    ("application-testing.md", Scope::Page),
     ("cli.md", Scope::Command),
     ("configs.md", Scope::Section),
     ("exit-codes.md", Scope::Page),
@@ -36,14 +35,21 @@ const PAGES: &[(&str, Scope)] = &[
     ("resource-limits.md", Scope::Page),
 ];
 
+/// The pages that the release had under other names, each after the page that has its names now. Empty this
+/// list after a release.
+const MERGED: &[(&str, &[&str])] =
+    &[("application-testing.md", &["application-faults.md", "application-findings.md"])];
+
 const SEPARATOR: &str = " > ";
 
 pub(crate) fn check() -> Outcome {
     let (mut released, mut current) = (BTreeSet::new(), BTreeSet::new());
     for &(page, scope) in PAGES {
-        let path = format!("docs/reference/{page}");
-        released.extend(names(page, scope, &released_file(&path)?));
-        current.extend(names(page, scope, &current_file(&path)?));
+        let merged = MERGED.iter().find(|(into, _)| *into == page);
+        for former in merged.map_or(vec![page], |(_, pages)| pages.to_vec()) {
+            released.extend(names(page, scope, &released_file(&format!("docs/reference/{former}"))?));
+        }
+        current.extend(names(page, scope, &current_file(&format!("docs/reference/{page}"))?));
     }
     let problems = problems(&(&released - &current), REMOVED, &current_file("CHANGELOG.md")?);
     if !problems.is_empty() {
