@@ -1,4 +1,4 @@
-//! The calls for development on macOS and other POSIX systems. docs/use/macos.md lists the consequences.
+//! The calls for development on macOS and other POSIX systems. docs/installation.md lists the consequences.
 
 use super::{FileSystem, Platform};
 use crate::errno::uninterrupted;
