@@ -76,7 +76,7 @@ def wait_until(what, is_done):
 
 
 def make_certificates():
-    """The commands of docs/operate/tls.md."""
+    """The commands of docs/operate/secure-a-cluster.md."""
     key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc"
     succeed(*f"openssl req -x509 {key} -days 3650 -subj /CN=tidemark-ca -keyout ca.key -out ca.pem".split())
     for node in NODES:
