@@ -3,17 +3,25 @@
 use super::*;
 use crate::commands::produce::{Acknowledgements, Codec};
 
-/// Extracts the `tidemark` commands from the indented code lines of `text`.
+/// Extracts the `tidemark` commands from the indented code lines of `text`. In a paragraph with a prompt, the
+/// other lines are output.
 fn commands(text: &str) -> Vec<Vec<&str>> {
-    let code = text.lines().filter(|line| line.starts_with("  "));
-    // Two spaces separate a command from its description.
-    let typed = code.filter_map(|line| line.trim_start().split("  ").next());
-    typed.flat_map(|line| line.split(['|', ';', '<', '>'])).filter_map(command).collect()
+    let typed = text.split("\n\n").flat_map(|paragraph| {
+        let code = paragraph.lines().filter(|line| line.starts_with("  ")).map(str::trim_start);
+        let prompt = if code.clone().any(|line| line.starts_with("$ ")) { "$ " } else { "" };
+        // Two spaces separate a command from its description.
+        code.filter_map(move |line| line.strip_prefix(prompt)?.split("  ").next())
+    });
+    typed.flat_map(|line| line.split(['|', ';', '<', '>', '&'])).filter_map(command).collect()
 }
 
 /// The words from `tidemark` on, if it is the program being run. The system user has the same name.
 fn command(typed: &str) -> Option<Vec<&str>> {
-    let words: Vec<&str> = typed.split_whitespace().collect();
+    // A quoted word may have spaces.
+    let parts = typed.split('\'').enumerate();
+    let words =
+        parts.flat_map(|(at, part)| if at % 2 == 1 { vec![part] } else { part.split_whitespace().collect() });
+    let words: Vec<&str> = words.collect();
     let follows = |at: usize| at == 0 || ["until", "tidemark"].contains(&words[at - 1]);
     let at = (0..words.len()).find(|at| words[*at] == "tidemark" && follows(*at))?;
     Some(words[at..].to_vec())
@@ -21,40 +29,24 @@ fn command(typed: &str) -> Option<Vec<&str>> {
 
 #[test]
 fn documented_commands_parse() {
-    let read = |name: &str| {
-        let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
-        std::fs::read_to_string(path).expect(name)
-    };
-    let pages = [
-        read("README.md"),
-        read("docs/getting-started.md"),
-        read("docs/use/command-line.md"),
-        read("docs/use/client-properties.md"),
-        read("docs/use/local-cluster.md"),
-        read("docs/use/transactions.md"),
-        read("docs/operate/administration.md"),
-        read("docs/operate/deployment.md"),
-        read("docs/operate/durability.md"),
-        read("docs/operate/quorum.md"),
-        read("docs/operate/monitoring.md"),
-        read("docs/operate/recovery.md"),
-        read("docs/operate/settings-files.md"),
-        read("docs/operate/troubleshooting.md"),
-        read("docs/operate/upgrade.md"),
-        read("docs/operate/upgrade-from-0.1.md"),
-        read("docs/operate/upgrade-from-0.2.md"),
-    ];
-    let text = pages.join("\n");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let files =
+        ["", "docs", "docs/use", "docs/operate"].map(|it| std::fs::read_dir(root.join(it)).expect(it));
+    let files = files.into_iter().flatten().map(|entry| entry.unwrap().path());
+    let pages = files.filter(|path| path.extension().is_some_and(|it| it == "md"));
+    let text = Vec::from_iter(pages.map(|path| std::fs::read_to_string(path).unwrap())).join("\n");
+    let text = text.split("\\\n").map(str::trim_start).collect::<String>();
     let documented = [commands(EXAMPLES), commands(&text)].concat();
-    assert!(documented.len() > 15, "{documented:?}");
-    for words in documented {
-        // A shell removes the quotes, and expands the variable of the cluster's recipe.
-        let expand = |word| if word == "$VOTERS" { "1@node1:9093:WM4GIgY_Sd61QYKi7JQP6w" } else { word };
-        let words: Vec<&str> = words.iter().map(|word| expand(word.trim_matches('\''))).collect();
-        if let Err(error) = Arguments::from_words(&words) {
-            panic!("{}\n{error}", words.join(" "));
-        }
-    }
+    assert!(documented.len() > 200, "{documented:?}");
+    // A shell expands the variable of the cluster's recipe.
+    let expand = |word| if word == "$VOTERS" { "1@node1:9093:WM4GIgY_Sd61QYKi7JQP6w" } else { word };
+    let errors = documented.into_iter().filter_map(|words| {
+        let words: Vec<&str> = words.into_iter().map(expand).collect();
+        let error = Arguments::from_words(&words).err().filter(clap::Error::use_stderr)?;
+        Some(format!("{}\n{error}", words.join(" ")))
+    });
+    let errors = Vec::from_iter(errors).join("\n");
+    assert!(errors.is_empty(), "{errors}");
 }
 
 #[test]
