@@ -44,7 +44,7 @@ pub use registry::run_with_registry_failover;
 pub use secured::{SecuredCluster, assert_no_secret, stores};
 pub use storage::{batches, dump, files};
 pub use tools::{
-    History, Output, fetch_jars, full, java_transactions, kafka_tools, kcat, python, root, run,
+    History, Output, fetch_jars, full, has_programs, java_transactions, kafka_tools, kcat, python, root, run,
     run_interactive, script, script_command,
 };
 

@@ -96,6 +96,12 @@ pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
     Some(command)
 }
 
+/// Whether all these programs are on the `PATH`. If not, reports the test as skipped.
+pub fn has_programs(names: &[&str]) -> bool {
+    let absent = names.iter().find(|name| !runs_successfully("sh", &["-c", &format!("command -v {name}")]));
+    absent.is_none_or(|name| missing::<()>(name).is_some())
+}
+
 /// Finds a Python with the pinned clients: `TIDEMARK_PYTHON`, the one that `cargo xtask ci` sets up, or the
 /// system's.
 pub fn python() -> Option<PathBuf> {

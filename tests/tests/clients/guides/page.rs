@@ -29,6 +29,8 @@ pub struct Command {
     pub keeps_running: bool,
     /// It is run again until it has the expected result.
     pub is_repeated: bool,
+    /// It saves a file of the page or needs the network, so it runs before the test gives up the network.
+    pub is_preparation: bool,
 }
 
 /// The steps of a page, each with its line number.
@@ -56,10 +58,9 @@ pub fn parse(page: &str) -> Result<Vec<(usize, Step)>, String> {
             follows_blank = block.last().is_some_and(|(_, line)| line.trim().is_empty());
             let mut commands =
                 commands(block.iter().map(|(at, line)| (*at, line.get(width..).unwrap_or(""))))?;
-            let (_, last) = commands.last_mut().expect("the block has a line");
-            marks
-                .drain(..)
-                .try_for_each(|(at, mark)| apply(mark, last).map_err(|why| format!("line {at}: {why}")))?;
+            for (at, mark) in marks.drain(..) {
+                apply(mark, &mut commands).map_err(|why| format!("line {at}: {why}"))?;
+            }
             steps.extend(commands.into_iter().map(|(at, command)| (at, Step::Run(command))));
         } else if let Some(mark) = text.strip_prefix("<!-- ").and_then(|rest| rest.strip_suffix(" -->")) {
             follows_blank = true;
@@ -69,6 +70,13 @@ pub fn parse(page: &str) -> Result<Vec<(usize, Step)>, String> {
                 }
                 None => marks.push((number, mark)),
             }
+        } else if let [(_, mark)] = marks[..]
+            && let Some(name) = mark.strip_prefix("file: ").filter(|_| text.starts_with("```"))
+        {
+            let content = lines.by_ref().map(|(_, line)| line).take_while(|line| *line != "```");
+            steps.push((number, Step::Run(save(name, &content.collect::<Vec<_>>().join("\n")))));
+            marks.clear();
+            follows_blank = true;
         } else if !marks.is_empty() {
             return fail("an indented block must follow a mark");
         } else if let Some(language) = text.strip_prefix("```") {
@@ -130,12 +138,25 @@ fn is_complete(text: &str) -> bool {
     parsed.status.success() && parsed.stderr.is_empty() && !text.ends_with('\\')
 }
 
-fn apply(mark: &str, command: &mut Command) -> Result<(), String> {
+/// The command that saves a fenced block as a file.
+fn save(name: &str, content: &str) -> Command {
+    let text = format!("mkdir -p $(dirname {name}); cat > {name} <<'END_OF_FILE'\n{content}\nEND_OF_FILE");
+    Command { text, is_preparation: true, ..Command::default() }
+}
+
+fn apply(mark: &str, block: &mut [(usize, Command)]) -> Result<(), String> {
+    if mark == "needs the network" {
+        block.iter_mut().for_each(|(_, command)| command.is_preparation = true);
+        return Ok(());
+    }
+    let (_, command) = block.last_mut().expect("the block has a line");
     let (mark, prints) = split_prints(mark);
     command.output.extend(prints);
     if let Some(text) = mark.strip_prefix("repeat until it prints: ") {
         command.is_repeated = true;
-        command.output.push(format!("…{text}…"));
+        if !command.output.iter().any(|printed| printed.contains(text)) {
+            command.output.push(format!("…{text}…"));
+        }
     } else if let Some(code) = mark.strip_prefix("exits with ").and_then(|code| code.parse().ok()) {
         command.exit_code = code;
     } else if mark == "runs until Ctrl-C" {

@@ -23,6 +23,16 @@ fn blocks_are_split_into_commands_with_their_marks_and_output() {
 }
 
 #[test]
+fn files_and_blocks_that_need_the_network_are_preparations() {
+    let page = "<!-- file: a/b.go -->\n\n```go\n\tc\n```\n\n<!-- needs the network -->\n\n    d\n    e\n";
+    let prepare = |text| Step::Run(Command { is_preparation: true, ..run(text) });
+    assert_eq!(
+        parse(page).unwrap(),
+        [(3, Step::Run(save("a/b.go", "\tc"))), (9, prepare("d")), (10, prepare("e"))]
+    );
+}
+
+#[test]
 fn command_that_would_not_be_run_is_an_error() {
     for page in [
         "```sh\nls\n```",
@@ -33,6 +43,7 @@ fn command_that_would_not_be_run_is_an_error() {
         "- Item\n\n  curl localhost",
         "    cat <<EOF\n    1",
         "<!-- skip -->\n\n    ls",
+        "<!-- file: a -->\n\n    ls",
         "<!-- exits with 1 -->\n\nText\n\n    ls",
         "    ls\n\n<!-- exits with 1 -->",
     ] {

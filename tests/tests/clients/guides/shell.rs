@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use tidemark_tests::directory;
+use tidemark_tests::{directory, run};
 
 /// Timeout for every wait. It detects hangs, not slowness.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -40,6 +40,12 @@ impl Shell {
         std::fs::write(dir.path().join("home/.curlrc"), CURLRC).expect("writing .curlrc");
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
         Shell { running: Vec::new(), dir, path, commands: 0 }
+    }
+
+    /// Copies the contents of a directory into the home directory.
+    pub fn copy_home_from(&self, source: &Path) {
+        let mut copy = std::process::Command::new("cp");
+        run(copy.arg("-R").arg(source.join(".")).arg(self.dir.path().join("home")), b"").expect("cp");
     }
 
     /// Runs a command until it has exited as expected or, if it keeps running, has printed its output.
