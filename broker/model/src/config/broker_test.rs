@@ -43,6 +43,24 @@ fn node_id_and_broker_id_are_aliases() {
 }
 
 #[test]
+fn bootstrap_server_on_another_loopback_address_is_another_node() {
+    for (own, servers, others) in [
+        ("127.0.0.2", "127.0.0.1:9093,127.0.0.2:9093,127.0.0.3:9093", "127.0.0.1:9093,127.0.0.3:9093"),
+        ("localhost", "127.0.0.1:9093,[::1]:9093,127.0.0.2:9093", "127.0.0.2:9093"),
+        ("127.0.0.1", "localhost:9093,localhost:9094", "localhost:9094"),
+        ("", "localhost:9093,127.0.1.1:9093", ""),
+    ] {
+        let (settings, _) = settings(&format!(
+            "process.roles=broker,controller\nnode.id=2\ncontroller.listener.names=CONTROLLER\n\
+             listeners=PLAINTEXT://{own}:9092,CONTROLLER://{own}:9093\n\
+             controller.quorum.bootstrap.servers={servers}"
+        ));
+        let found = Vec::from_iter(settings.other_bootstrap_servers().map(ToString::to_string));
+        assert_eq!(found.join(","), others, "{own}");
+    }
+}
+
+#[test]
 fn stock_kafka_server_properties_is_accepted() {
     let (settings, notices) = settings(
         "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.bootstrap.servers=localhost:9093\n\

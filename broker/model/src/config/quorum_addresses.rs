@@ -3,6 +3,11 @@
 use super::static_configs::StaticConfigs;
 use super::{BrokerSettings, Endpoint};
 
+/// The host of a loopback endpoint, with one spelling for the addresses that `localhost` can have.
+fn loopback_host(endpoint: &Endpoint) -> &str {
+    if matches!(endpoint.host.as_str(), "127.0.0.1" | "::1") { "localhost" } else { &endpoint.host }
+}
+
 impl BrokerSettings {
     /// `controller.quorum.auto.join.enable`, which has no effect on a node that is only a broker.
     pub fn quorum_auto_join(&self) -> bool {
@@ -14,7 +19,11 @@ impl BrokerSettings {
         let is_own = |server: &Endpoint| {
             let mut all =
                 self.controller_listeners.iter().chain(&self.listeners).chain(&self.advertised_listeners);
-            let is_own_host = server.is_loopback() || all.any(|own| own.endpoint.host == server.host);
+            // Several nodes of one machine may have the same port, each on its own loopback address.
+            let is_beside = |own: &Endpoint| own.is_loopback() && loopback_host(own) != loopback_host(server);
+            let is_own_loopback =
+                server.is_loopback() && !self.controller_listeners.iter().all(|own| is_beside(&own.endpoint));
+            let is_own_host = is_own_loopback || all.any(|own| own.endpoint.host == server.host);
             let is_own_port = self.controller_listeners.iter().any(|own| own.endpoint.port == server.port);
             self.roles.controller && is_own_host && is_own_port
         };
