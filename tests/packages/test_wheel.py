@@ -28,6 +28,9 @@ class Pages(unittest.TestCase):
     def test_each_command_of_test_a_suite_ends_as_the_page_shows(self):
         self.follow(blocks_of("test-a-suite.md"), port=str(free_port()))
 
+    def test_each_command_of_test_a_service_ends_as_the_page_shows(self):
+        self.follow(blocks_of("test-a-service.md"))
+
     def follow(self, blocks, port="9092"):
         """`port` replaces Kafka's default port, which another program may have."""
         directory = project({})
