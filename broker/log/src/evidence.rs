@@ -1,5 +1,17 @@
 //! The table from evidence to action. The start, reads, the scrub, the repair and `log verify` each find
 //! defects in their own way, and [`action`] alone decides what follows from one.
+//!
+//! | defect | in fsynced data | after a kill | after a power loss |
+//! |---|---|---|---|
+//! | the file is missing, or differs from the list | replace the segment | replace the suffix | truncate |
+//! | an invalid or unreadable batch | replace the batches | replace the suffix | truncate |
+//! | the log ends with part of a batch | replace the batches | truncate | truncate |
+//! | a gap or another epoch, without a digest | compare with the replicas | replace the suffix | truncate |
+//! | an invalid index | rebuild it | rebuild it | rebuild it |
+//! | another segment covers its offsets | set it aside | set it aside | set it aside |
+//!
+//! A defect below the log start offset is ignored. If a start needs the damaged batches to open the log, the
+//! replica replaces the suffix instead.
 
 use crate::Recovery;
 use model::Offset;

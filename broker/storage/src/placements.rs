@@ -1,4 +1,6 @@
 //! The log directory of each of this broker's replicas.
+//!
+//! `Shards::shard_of` reads this table for every partition of a request.
 
 use model::PartitionKey;
 use std::collections::BTreeMap;

@@ -3,6 +3,9 @@
 //! A listed segment with a defect stays in the log, even without a file. The log therefore keeps its start
 //! offset, and a read fails instead of skipping the records. An unlisted segment is adopted after a check of
 //! its end.
+//!
+//! The list can be an older copy. A gap after its last entry is therefore a defect even in a compacted log,
+//! because only Kafka's cleaner leaves gaps between segments.
 
 use super::format::{ListEntry, SegmentList, aborted_checksum};
 use super::{ListState, Reach};

@@ -9,6 +9,17 @@
 //! A segment has its base offset, the next segment's base offset, its size, its [`Digest`] if that is known,
 //! the checksum of its aborted transactions, and its known defect. The last line is optional, and has that
 //! checksum for later offsets.
+//!
+//! | field | content |
+//! |---|---|
+//! | digest, first part | the CRC-32C of each batch's offset, length, leader epoch and CRC |
+//! | digest, second part | the number of records |
+//! | digest, third part | the first batch's CRC, which release 0.3.0 omits |
+//! | checksum | the CRC-32C of the entries of the segment's transaction index |
+//!
+//! A log computes the digest as it appends. For a segment that another process has begun, it is `-` until the
+//! scrub has verified the segment. The `aborted` line reaches from the last listed segment to the latest
+//! producer snapshot.
 
 use crate::AbortedTransactions;
 use crate::checkpoint::{decode_lines, encode_checked_lines};

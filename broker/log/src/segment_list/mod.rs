@@ -13,6 +13,8 @@
 //!
 //! Apache Kafka and earlier releases remove every `.deleted` file when they open a log. So a program that
 //! does not maintain the list leaves none, and [`Log::open`] then builds a new one.
+//!
+//! The file is `segment-list.deleted`, and a swap writes `segment-list.next.deleted`.
 
 pub(crate) mod compare;
 pub(crate) mod format;

@@ -1,4 +1,4 @@
-//! The simulator's independent parser for the write-ahead journal, written from docs/internals/journal.md.
+//! The simulator's independent parser for the write-ahead journal, written from docs/internals/storage.md.
 
 use super::data_dir::Files;
 use bytes::{Buf, Bytes};

@@ -6,6 +6,24 @@
 //! At the start, the files decide, because the metadata learns of a placement or a move only afterwards. A
 //! replica that may be in an offline directory is not created elsewhere: its empty log could win an election
 //! or collide with the real one.
+//!
+//! | the replica's log is | the recorded directory is | the start |
+//! |---|---|---|
+//! | in the recorded directory | online | opens it, and treats any other log of it as a removed replica |
+//! | in several directories | not recorded | opens the most advanced one as an incomplete replica |
+//! | only in another directory | online, or not recorded | opens it, and corrects the record |
+//! | anywhere or nowhere | offline | leaves the replica offline |
+//! | in some directory | replaced, or removed from `log.dirs` | opens it as an incomplete replica |
+//! | nowhere | replaced, or removed from `log.dirs` | creates it as an incomplete replica |
+//! | nowhere | online, or not recorded | creates it |
+//!
+//! In the last case, the log may be in a directory that is offline or was replaced, because its move was not
+//! recorded yet. If any directory is offline or new, the broker therefore reports the new log as incomplete.
+//! A partition's only replica stays offline while any directory is.
+//!
+//! Apache Kafka records the target of a move before it has finished the copy. If a start finds such a copy
+//! and its original, it keeps the original and repeats the move. It uses the copy only if the original is
+//! gone and no directory is offline.
 
 use controller::ClusterImage;
 use model::Instant;

@@ -7,6 +7,21 @@
 //! Each step is durable before the next, and the metadata names the original's directory throughout. So a
 //! start finds the original, or two equal logs, or only the copy. The copy gets no new record while the
 //! original has its name. If a step fails before that, the original is opened again.
+//!
+//! 1. The shard holds back appends until the log is fsynced and committed, and closes it
+//!    (`shard::replicas::moves`). After 500 ms it gives up, and tries again later.
+//! 2. The rest is copied.
+//! 3. The target's checkpoints get the recovery point, the log start offset, the cleaner offset and the high
+//!    watermark.
+//! 4. The copy is renamed from `topic-0.ID-future` to `topic-0`.
+//! 5. The original is renamed for deletion.
+//! 6. The target opens the log, in the same leader epoch.
+//!
+//! Meanwhile produce requests get NOT_LEADER_OR_FOLLOWER. The two shards share the record of those
+//! rejections, so that an idempotent producer's later batch cannot overtake a rejected one.
+//!
+//! Each switch rewrites the checkpoint files of both directories, because Apache Kafka and earlier releases
+//! must find the entries there after a crash. That cost grows with the number of replicas.
 
 use crate::cluster::local_replicas::LocalReplicas;
 use controller::{ClusterImage, PartitionChange};
