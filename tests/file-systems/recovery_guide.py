@@ -1,6 +1,7 @@
-"""Follows the procedures of docs/operate/recovery.md and backup.md with the commands that they print. Needs Linux and root.
+"""Follows the procedures of recovery.md, replace-a-disk.md and backup.md in docs/operate. Needs Linux and root.
 
-Each case has its own cluster. A run of all cases also fails if a page has a command or a numbered step that none has used.
+Each case has its own cluster, runs the commands that the pages print, and compares their output.
+A run of all cases also fails if a page has a command or a numbered step that none has used.
 """
 
 import argparse
@@ -19,7 +20,7 @@ from cluster import DISK_EXIT_CODES, Member
 from full_disk import wait_until
 from idle_cluster import IdleCluster, Roles, expect_logged, idle_cluster
 from loop_mount import run, unshare
-from manual_page import Section, read_page
+from manual_page import EXAMPLE_CLUSTER_ID, Section
 from numbered_records import (
     assert_read_fails,
     change_bit,
@@ -29,11 +30,22 @@ from numbered_records import (
     numbers_in,
     write,
 )
+from recovery_steps import (
+    PAGE,
+    back_up,
+    elect_if_offline,
+    expect_corruption_status,
+    follow,
+    renamed,
+    restore,
+    settings_with,
+    shorten_last_batch,
+    start_with,
+    wait_for_status,
+)
 from segment_files import segments
 from wire import TIMEOUT_SECONDS, TOPIC, Connection
 
-PAGE = read_page("recovery.md") | read_page("backup.md")
-REPAIR_PAGE = read_page("repair.md")
 LOG, METADATA_LOG = f"{TOPIC}-0", "__cluster_metadata-0"
 # They fill three closed segments and most of the active one.
 RECORDS = 200
@@ -50,60 +62,20 @@ def contents(node: Member, pattern: str) -> dict[str, bytes]:
     return {file.name: file.read_bytes() for file in (node.data / LOG).glob(pattern)}
 
 
-def shorten_last_batch(node: Member) -> None:
-    """After a clean stop, this keeps the log from opening."""
-    run("truncate", "--size=-1000", segments(node)[-1])
-
-
-def back_up(node: Member) -> None:
-    run("cp", "-a", node.data, node.data.with_name("backup"))
-
-
-def restore(node: Member) -> None:
-    shutil.rmtree(node.data)
-    run("cp", "-a", node.data.with_name("backup"), node.data)
-
-
-def wait_for_status(cluster: IdleCluster, section: Section, code: int, text: str = "") -> str:
-    def check() -> str:
-        output = cluster.run(section.command("tidemark status"), code=code)
-        assert text in output, f'`status` does not print "{text}":\n{output}'
-        return output
-
-    return eventually(check)
-
-
-def expect_corruption_status(cluster: IdleCluster, part: str) -> None:
-    """Waits until `status` prints the whole line of "Corrupt logs" that has this part."""
-    section = PAGE["Corrupt logs"]
-    output, pattern = wait_for_status(cluster, section, 1, part), section.output_pattern(part).replace("orders", TOPIC)
-    assert re.search(f"^ *{pattern}$", output, re.MULTILINE), f"`status` does not print {pattern}:\n{output}"
-
-
-def elect_if_offline(cluster: IdleCluster) -> None:
-    """Waits until all brokers are unfenced, and then requests an unclean election if the partition has no leader."""
-
-    def is_offline() -> bool:
-        if cluster.partition().leader >= 0:
-            return False
-        assert all(broker["address"] for broker in cluster.status(1)["brokers"]), "a broker is fenced"
-        return True
-
-    if eventually(is_offline):
-        cluster.run(PAGE["Choose a copy"].command("elect-leaders"))
-
-
-def replace_disk(cluster: IdleCluster, node: Member) -> None:
-    section = PAGE["Replace a lost disk"]
-    section.step(1, "Stop the node, and provide an empty directory")
+def format_empty_disk(cluster: IdleCluster, node: Member) -> Section:
+    """Follows the steps before the start, and returns their section."""
+    section = PAGE["Replace the disk"]
+    section.step(1, "provide an empty directory")
     cluster.stop(node)
     shutil.rmtree(node.data)
     node.data.mkdir()
-    section.step(2, "Format it with the cluster id")
-    [cluster_id] = re.findall(r"^cluster (\S+),", wait_for_status(cluster, section, 1))
-    cluster.run(section.command("tidemark format").replace(" ID ", f" {cluster_id} "), node)
-    section.step(3, "Start the node")
-    cluster.start(node)
+    section.step(2, "Get the cluster id")
+    status = eventually(lambda: follow(cluster, section.example("offline or lagging"), code=1))
+    [cluster_id] = re.findall(r"^cluster (\S+),", status)
+    section.step(3, "Format the directory with that id")
+    follow(cluster, renamed(section.example("tidemark format"), EXAMPLE_CLUSTER_ID, cluster_id), node)
+    section.step(4, "Start the node")
+    return section
 
 
 def lost_disk(cluster: IdleCluster) -> None:
@@ -113,24 +85,66 @@ def lost_disk(cluster: IdleCluster) -> None:
     for partition in range(3):
         cluster.run(f"echo {partition} | tidemark produce single -p {partition}")
     [lost] = [directory.name[-1] for directory in node.data.glob("single-?")]
-    replace_disk(cluster, node)
+    format_empty_disk(cluster, node)
+    cluster.start(node)
     cluster.leader()
-    wait_for_status(cluster, PAGE["Replace a lost disk"], 1, f"1 offline or under-replicated:\n  single-{lost}: ")
-    cluster.run(PAGE["Elect leaders after a power loss"].command("elect-leaders"))
+    status = wait_for_status(cluster, PAGE["Recovery"], 1, f"1 offline or under-replicated:\n  single-{lost}: ")
+    assert re.search(PAGE["If a partition stays offline"].output_pattern("no leader"), status), status
+    cluster.run(PAGE["Elect leaders after a power loss"].example("elect-leaders").command)
     cluster.expect_records(range(RECORDS))
     assert set(cluster.run("tidemark consume single --from-beginning -e").split()) == {"0", "1", "2"} - {lost}
 
 
-def lost_disk_of_dynamic_voter(cluster: IdleCluster) -> None:
-    node, other, _ = cluster.create_topic(RECORDS, min_isr=2)
-    replace_disk(cluster, node)
-    # Auto-join does this step.
-    PAGE["Replace a lost disk"].step(4, "replace the voter")
-    expect_logged(node, "removed the voter that had this node's ID")
-    expect_logged(node, "joined the metadata quorum as a voter")
+def expect_voter(cluster: IdleCluster, other: Member) -> None:
     cluster.expect_records(range(RECORDS))
     # The quorum now needs the new voter to change the ISR.
     cluster.stop(other)
+    cluster.expect_records(range(RECORDS))
+
+
+def lost_disk_of_dynamic_voter(cluster: IdleCluster) -> None:
+    node, other, _ = cluster.create_topic(RECORDS, min_isr=2)
+    section = format_empty_disk(cluster, node)
+    start_with(cluster, node, "controller.quorum.auto.join.enable", "false")
+    cluster.leader()
+    section.step(5, "make it a voter again")
+    follow(cluster, renamed(section.example("add-voter"), "add-voter 3", f"add-voter {node.id}"))
+    section.step(6, "until it exits with 0")
+    eventually(lambda: follow(cluster, section.example("all replicas are in sync")))
+    expect_voter(cluster, other)
+
+
+def lost_disk_with_auto_join(cluster: IdleCluster) -> None:
+    node, other, _ = cluster.create_topic(RECORDS, min_isr=2)
+    format_empty_disk(cluster, node).quoted("controller.quorum.auto.join.enable=true")
+    cluster.start(node)
+    expect_logged(node, "removed the voter that had this node's ID")
+    expect_logged(node, "joined the metadata quorum as a voter")
+    expect_voter(cluster, other)
+
+
+def one_of_several_disks(cluster: IdleCluster) -> None:
+    """The node first gets a second directory, and its replica moves there."""
+    section, (node, _) = PAGE["One of several disks"], cluster.create_topic(RECORDS)
+    second = node.data.with_name("second")
+    log_dirs = ("log.dirs", f"{node.data},{second}")
+    cluster.stop(node)
+    (node.disk.path / "server.properties").write_text("\n".join(settings_with(cluster, node, *log_dirs)))
+    cluster.run("tidemark format --ignore-formatted --config server.properties", node)
+    start_with(cluster, node, *log_dirs)
+    cluster.leader()
+    cluster.run(f"tidemark reassign move --broker {node.id} --topic orders:0 --to {second}")
+    assert (second / LOG).is_dir()
+
+    section.step(1, "mount the new disk at the old path")
+    cluster.stop(node)
+    shutil.rmtree(second)
+    second.mkdir()
+    section.step(2, "Format it")
+    follow(cluster, section.example("tidemark format"), node)
+    section.step(3, "Start the node")
+    start_with(cluster, node, *log_dirs)
+    wait_for_status(cluster, section, 0)
     cluster.expect_records(range(RECORDS))
 
 
@@ -203,7 +217,7 @@ def power_loss(cluster: IdleCluster) -> None:
     cluster.cut_power(leader, cluster.nodes[-1])
     cluster.start(follower, cluster.nodes[-1])
     cluster.expect_no_leader()
-    cluster.run(PAGE["Elect leaders after a power loss"].command("elect-leaders"))
+    follow(cluster, PAGE["Elect leaders after a power loss"].example("elect-leaders"))
     cluster.expect_records(range(100))
     write(follower, [1000])
 
@@ -214,7 +228,7 @@ def power_loss(cluster: IdleCluster) -> None:
     section.step(1, "Read the records")
     [directory] = leader.data.glob(section.quoted("*.committed-*-stray"))
     [name] = re.findall(r"committed-\d+", directory.name)
-    numbers = numbers_in(cluster.run(re.sub(r"committed-\d+", name, section.command("log dump")), leader))
+    numbers = numbers_in(follow(cluster, renamed(section.example("log dump"), "committed-1798761600000", name), leader))
     assert numbers == list(range(100, 200)), f"{directory.name} has the records {numbers}"
     section.step(2, "Produce again")
     write(cluster.leader(), numbers)
@@ -229,7 +243,8 @@ def automatic_repair(cluster: IdleCluster) -> None:
     cluster.stop(first)
     segments(first)[1].unlink()
     cluster.start(first)
-    expect_logged(first, "repaired a segment from other replicas")
+    repaired = PAGE["Automatic repair"].log_pattern("repaired a segment from other replicas")
+    expect_logged(first, re.sub(r"\d{4,}", r"\\d+", repaired.replace("orders", TOPIC)))
     cluster.expect_records(range(RECORDS))
     cluster.stop(second)
     shorten_last_batch(second)
@@ -244,7 +259,7 @@ def automatic_repair(cluster: IdleCluster) -> None:
     cluster.run(f"rm -f data/{section.quoted('*.journal-corrupt')}", second)
     cluster.expect_records(range(RECORDS))
     cluster.stop(second)
-    cluster.run(PAGE["Inspect the files"].command("log verify"), second)
+    cluster.run(PAGE["Inspect the files"].example("log verify").command, second)
 
 
 def copy_that_the_controller_chooses(cluster: IdleCluster) -> None:
@@ -262,15 +277,15 @@ def corrupt_last_leader(cluster: IdleCluster, on_follower: int) -> list[Member]:
     cluster.stop(follower)
     write(cluster.leader(), range(on_follower, RECORDS))
     cluster.stop(leader)
-    back_up(leader)
+    back_up(cluster, leader)
     corrupt(leader, IN_ACTIVE_SEGMENT)
     shorten_last_batch(leader)
     before = contents(leader, "*.log")
     PAGE["Choose a copy"].step(1, "Start all brokers")
     cluster.start(leader, follower)
     cluster.expect_no_leader()
-    expect_corruption_status(cluster, "not open on")
-    expect_corruption_status(cluster, "A log that stays closed")
+    expect_corruption_status(cluster, "Choose a copy", "not open on")
+    expect_corruption_status(cluster, "Choose a copy", "A log that stays closed")
     assert contents(leader, "*.log") == before, "the broker has changed the corrupt log"
     return [leader, follower]
 
@@ -296,14 +311,14 @@ def copy_by_salvage(cluster: IdleCluster) -> None:
 def copy_that_is_intact(cluster: IdleCluster) -> None:
     corrupt_last_leader(cluster, on_follower=RECORDS)
     PAGE["Choose a copy"].step(4, "It chooses the most complete replica")
-    cluster.run(PAGE["Choose a copy"].command("elect-leaders"))
+    follow(cluster, PAGE["Choose a copy"].example("elect-leaders"))
     cluster.expect_records(range(RECORDS))
 
 
 def copy_that_is_corrupt(cluster: IdleCluster) -> None:
     node, _ = corrupt_last_leader(cluster, on_follower=100)
     PAGE["Choose a copy"].step(4, "loses its records from the corruption on")
-    cluster.run(PAGE["Choose a copy"].command("elect-leaders"))
+    follow(cluster, PAGE["Choose a copy"].example("elect-leaders"))
     cluster.expect_records(range(IN_ACTIVE_SEGMENT))
     kept = numbers_in(cluster.run(f"tidemark log dump data/{LOG}/*.corrupt --records", node, code=1))
     assert set(kept) >= set(range(IN_ACTIVE_SEGMENT + 1, LAST)), f"the *.corrupt files have the records {kept}"
@@ -314,7 +329,7 @@ def salvage(cluster: IdleCluster, node: Member) -> None:
     section, others = PAGE["Salvage"], [other for other in cluster.brokers if other is not node]
     section.step(1, "Stop the node, and preview")
     cluster.stop(node)
-    command, before, originals = section.command("log salvage"), contents(node, "*"), contents(node, "*.log")
+    command, before, originals = section.example("log salvage").command, contents(node, "*"), contents(node, "*.log")
     if others:
         assert "--last-copy" in cluster.run(f"{command} --execute 2>&1", node, code=8)
         command += " " + section.quoted("--last-copy")
@@ -327,7 +342,7 @@ def salvage(cluster: IdleCluster, node: Member) -> None:
     for other in others:
         section.step(3, "the partition on its other nodes")
         cluster.stop(other)
-        cluster.run(PAGE["Discard a partition"].command("--discard"), other)
+        follow(cluster, PAGE["Discard a partition"].example("--discard"), other)
         assert list(other.data.glob(f"{LOG}.*-stray/*.log")), "the discarded segments are not kept"
 
 
@@ -341,7 +356,7 @@ def finish_salvage(cluster: IdleCluster, node: Member, intact: list[int]) -> Non
     cluster.expect_records(intact)
     cluster.stop(*cluster.brokers)
     for broker in cluster.brokers:
-        cluster.run(PAGE["Inspect the files"].command("log verify"), broker)
+        cluster.run(PAGE["Inspect the files"].example("log verify").command, broker)
 
 
 def corruption_on_all_replicas(cluster: IdleCluster) -> None:
@@ -352,7 +367,7 @@ def corruption_on_all_replicas(cluster: IdleCluster) -> None:
         corrupt(broker, IN_CLOSED_SEGMENT)
     cluster.start(*cluster.brokers)
     eventually(lambda: assert_read_fails(cluster.leader(), IN_CLOSED_SEGMENT))
-    expect_corruption_status(cluster, "no running replica has a usable copy")
+    expect_corruption_status(cluster, "A repair that waits", "no running replica has a usable copy")
     node, *others = cluster.brokers
     salvage(cluster, node)
     cluster.start(*others)
@@ -364,24 +379,23 @@ def corruption_on_all_replicas(cluster: IdleCluster) -> None:
 
 
 def lose_segment_of_only_replica(cluster: IdleCluster) -> range:
-    """Checks what repair.md says about that state. Returns the lost offsets."""
+    """Checks what recovery.md says about that state. Returns the lost offsets."""
     [node] = cluster.create_topic(RECORDS)
     cluster.stop(node)
-    back_up(node)
+    back_up(cluster, node)
     _, missing, following, _ = segments(node)
     lost = range(int(missing.stem), int(following.stem))
     missing.unlink()
-    report = cluster.run(PAGE["Inspect the files"].command("log verify"), code=1)
+    report = cluster.run(PAGE["Inspect the files"].example("log verify").command, code=1)
     assert re.search(rf"\b{lost[0]}\D+{lost[-1]}\b", report), f"`verify` does not name the offsets of {lost}:\n{report}"
     cluster.start(node)
-    printed = REPAIR_PAGE["Automatic repair"].log_pattern("a segment is corrupt")
+    printed = PAGE["Automatic repair"].log_pattern("a segment is corrupt")
     expect_logged(node, printed.replace("orders", TOPIC).replace("4711", str(lost.start)))
-    expect_corruption_status(cluster, "it is the only replica")
+    expect_corruption_status(cluster, "A repair that waits", "it is the only replica")
 
-    section = REPAIR_PAGE["A repair that waits"]
-    subject = section.command("is corrupt on broker").partition(":")[0].replace("orders", TOPIC)
-    advice = "it is the only replica; stop the node, and restore the file or run `tidemark log salvage`"
-    assert "meanwhile" not in wait_for_status(cluster, section, 1, f"\n{subject}: {advice}\n")
+    section = PAGE["A repair that waits"]
+    line = section.command("it is the only replica").replace("orders", TOPIC)
+    assert "meanwhile" not in wait_for_status(cluster, section, 1, f"\n{line}\n")
     entry = {"topic": TOPIC, "partition": 0, "broker": node.id, section.quoted("repair"): section.quoted("only_replica")}
     status = cluster.status(1)
     assert status[section.quoted("corrupt_logs")] == [entry] and not status["healthy"], status
@@ -395,6 +409,8 @@ def lose_segment_of_only_replica(cluster: IdleCluster) -> range:
 
 def missing_segment_is_salvaged(cluster: IdleCluster) -> None:
     lost, [node] = lose_segment_of_only_replica(cluster), cluster.nodes
+    cluster.stop(node)
+    follow(cluster, PAGE["Salvage"].example("log salvage"))
     salvage(cluster, node)
     cluster.start(node)
     finish_salvage(cluster, node, [*all_except(*lost), RECORDS])
@@ -411,11 +427,11 @@ def missing_segment_is_restored(cluster: IdleCluster) -> None:
 
 def inspection(cluster: IdleCluster) -> None:
     section, [node] = PAGE["Inspect the files"], cluster.create_topic(RECORDS + 10)
-    cluster.run(section.command("log verify"), code=4)
+    cluster.run(section.example("log verify").command, code=4)
     cluster.stop(node)
-    cluster.run(section.command("log verify"))
-    assert numbers_in(cluster.run(section.command("--records"))) == list(range(100, 200))
-    assert re.search(f"topic.*{TOPIC}", cluster.run(section.command(METADATA_LOG)), re.IGNORECASE)
+    follow(cluster, section.example("log verify"))
+    assert numbers_in(follow(cluster, section.example("--records"))) == list(range(100, 200))
+    assert re.search(f"topic.*{TOPIC}", follow(cluster, section.example(f"dump data/{METADATA_LOG}")), re.IGNORECASE)
 
 
 def discarded_only_replica(cluster: IdleCluster) -> None:
@@ -424,7 +440,7 @@ def discarded_only_replica(cluster: IdleCluster) -> None:
         cluster.stop(node)
         if is_missing:
             shutil.rmtree(node.data / LOG)
-        cluster.run(PAGE["Discard a partition"].command("--discard"))
+        cluster.run(PAGE["Discard a partition"].example("--discard").command)
         cluster.start(node)
         elect_if_offline(cluster)
         cluster.expect_records([])
@@ -452,7 +468,7 @@ def metadata_log_is_named(cluster: IdleCluster) -> None:
 def metadata_log_of_only_controller(cluster: IdleCluster) -> None:
     [node] = cluster.create_topic(RECORDS)
     corrupt_metadata_log(cluster, node)
-    command = PAGE["Salvage"].command("log salvage").replace("orders-0", METADATA_LOG)
+    command = PAGE["Salvage"].example("log salvage").command.replace("orders-0", METADATA_LOG)
     cluster.run(command)
     cluster.run(f"{command} --execute")
     cluster.start(node)
@@ -463,7 +479,7 @@ def metadata_log_of_only_controller(cluster: IdleCluster) -> None:
 def metadata_log_of_broker(cluster: IdleCluster) -> None:
     node, _ = cluster.create_topic(RECORDS)
     corrupt_metadata_log(cluster, node)
-    cluster.run(PAGE["Discard a partition"].command("--discard").replace("orders-0", METADATA_LOG), node)
+    cluster.run(PAGE["Discard a partition"].example("--discard").command.replace("orders-0", METADATA_LOG), node)
     cluster.start(node)
     cluster.expect_records(range(RECORDS))
     assert cluster.run("tidemark consume newer --from-beginning -e") == "record\n"
@@ -471,15 +487,19 @@ def metadata_log_of_broker(cluster: IdleCluster) -> None:
 
 def restored_cluster(cluster: IdleCluster) -> None:
     cluster.create_topic(100, min_isr=2)
+    section = PAGE["Back up a cluster"]
+    section.step(1, "Stop all nodes")
     cluster.stop(*cluster.nodes)
+    section.step(2, "copy every data directory")
     for node in cluster.nodes:
-        back_up(node)
+        back_up(cluster, node)
+    section.step(3, "Start the nodes")
     cluster.start(*cluster.nodes)
     cluster.expect_records(range(100))
     write(cluster.leader(), range(1000, 1010))
     cluster.run("tidemark topics create newer")
 
-    section = PAGE["Back up and restore"]
+    section = PAGE["Restore a cluster"]
     section.step(1, "Stop all clients and all nodes")
     cluster.stop(*cluster.nodes)
     section.step(2, "Put each node's own backup")
@@ -491,7 +511,7 @@ def restored_cluster(cluster: IdleCluster) -> None:
         node.port += 10
     section.step(4, "Start all nodes")
     cluster.start(*cluster.nodes)
-    wait_for_status(cluster, section, 0)
+    eventually(lambda: follow(cluster, section.example("tidemark status")))
     section.step(5, "Start the clients")
     write(cluster.leader(), range(100, 110))
     cluster.expect_records(range(110))
@@ -503,7 +523,7 @@ def rolled_back_leader(cluster: IdleCluster) -> None:
     """The copy is from before the broker's last start, and the broker returns before the complete replica."""
     other, node = cluster.create_topic(100)
     cluster.stop(node)
-    back_up(node)
+    back_up(cluster, node)
     cluster.start(node)
     write(cluster.leader(), range(100, RECORDS))
     cluster.stop(other, node)
@@ -521,6 +541,8 @@ TWO_BROKERS, THREE_BROKERS = Roles([1, 2], [9]), Roles([1, 2, 3], [9])
 CASES: dict[Callable[[IdleCluster], None], Roles] = {
     lost_disk: THREE_NODES,
     lost_disk_of_dynamic_voter: THREE_NODES._replace(is_dynamic=True),
+    lost_disk_with_auto_join: THREE_NODES._replace(is_dynamic=True),
+    one_of_several_disks: TWO_BROKERS,
     reattached_disk: ONE_NODE,
     deleted_topic: ONE_NODE,
     removed_replica: TWO_BROKERS,
