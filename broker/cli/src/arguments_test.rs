@@ -36,12 +36,12 @@ fn documented_commands_parse() {
     let pages = files.filter(|path| path.extension().is_some_and(|it| it == "md"));
     let text = Vec::from_iter(pages.map(|path| std::fs::read_to_string(path).unwrap())).join("\n");
     let text = text.split("\\\n").map(str::trim_start).collect::<String>();
+    // A shell expands these.
+    let text = text.replace("$VOTERS", "1@node1:9093:WM4GIgY_Sd61QYKi7JQP6w");
+    let text = text.replace("$id", "1").replace("$(cat ", "");
     let documented = [commands(EXAMPLES), commands(&text)].concat();
     assert!(documented.len() > 200, "{documented:?}");
-    // A shell expands the variable of the cluster's recipe.
-    let expand = |word| if word == "$VOTERS" { "1@node1:9093:WM4GIgY_Sd61QYKi7JQP6w" } else { word };
     let errors = documented.into_iter().filter_map(|words| {
-        let words: Vec<&str> = words.into_iter().map(expand).collect();
         let error = Arguments::from_words(&words).err().filter(clap::Error::use_stderr)?;
         Some(format!("{}\n{error}", words.join(" ")))
     });
