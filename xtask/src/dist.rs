@@ -24,7 +24,8 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ];
 
 /// The files and directories that both packages have in `share/doc/tidemark`.
-const DOCUMENTS: [&str; 5] = ["README.md", "CHANGELOG.md", "LICENSE", "docs", "deploy/monitoring"];
+const DOCUMENTS: [&str; 6] =
+    ["README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs", "deploy/monitoring"];
 
 /// The directory of the libraries' notices, below the prefix.
 const NOTICES: &str = "share/doc/tidemark/third-party";
