@@ -20,8 +20,8 @@ impl AuthenticationError {
         ErrorCode::SaslAuthenticationFailed
     }
 
-    /// Adds this cause to the message of a failed call. It takes the place of the code's own text, which would
-    /// blame SASL for a rejected certificate.
+    /// Adds this cause to the message of a failed call. It takes the place of the code's own text, which
+    /// would blame SASL for a rejected certificate.
     pub fn explain(&self, message: &str) -> String {
         let generic = format!("{:?}: {}", self.code(), self.code().description());
         let message = message.replace(&generic, &self.0).replace(generic.trim_end_matches('.'), &self.0);

@@ -1,3 +1,5 @@
+//! Tests how the cause of a failed login or certificate check is added to a message.
+
 use super::*;
 use crate::consumer::{ConsumeError, ConsumeErrorKind};
 
