@@ -2,7 +2,7 @@
 //!
 //! Each id has its reason in one place. If a stock client can meet the difference, that is a row in
 //! docs/reference/differences-from-kafka.md. Otherwise it is a comment directly above the id's first rule,
-//! which begins with "Difference `ID`:".
+//! which begins with "Difference `ID`:". The page's last section names those ids too.
 //!
 //! A rule matches as little as possible: the API, the field, the values, and the input that causes the
 //! difference.
