@@ -27,6 +27,8 @@ pub struct ClusterStatus {
     pub controller: Option<i32>,
     /// The controllers that lag behind the active controller or are offline.
     pub behind: Vec<i32>,
+    /// The number of voters in the controller quorum, or 0 if it is unknown.
+    pub voters: usize,
     /// The live brokers, plus the offline brokers that have replicas.
     pub brokers: Vec<BrokerStatus>,
     /// All topics, sorted by name. Their partitions omit the replicas that a reassignment is adding.
@@ -120,6 +122,7 @@ impl Admin {
                 cluster_id: metadata.cluster_id,
                 controller: quorum.leader,
                 behind: quorum.lagging_voters(),
+                voters: quorum.voters.len(),
                 brokers,
                 min_in_sync: self.min_in_sync(&topics).await,
                 topics,

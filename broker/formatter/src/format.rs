@@ -80,6 +80,7 @@ pub(super) async fn format_metadata_dir<R: Runtime>(
     check_cluster_id(settings, voters.len())?;
     let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
     if let Some(meta) = directory.meta().cloned() {
+        check(&meta, settings)?;
         if !formatting.ignore_formatted {
             return Err(StartError::Identity(format!(
                 "it is already formatted for node {} of cluster {}: use --ignore-formatted to leave it \
@@ -87,7 +88,6 @@ pub(super) async fn format_metadata_dir<R: Runtime>(
                 meta.node, meta.cluster
             )));
         }
-        check(&meta, settings)?;
         return Ok(Formatted::Before(meta));
     }
     reject_foreign_data(rt.disk(), initial_voters::is_own_file).await?;

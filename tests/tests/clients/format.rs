@@ -90,6 +90,8 @@ fn formatted_directory_is_not_formatted_again() {
         let (code, text) = format(dir.path(), &arguments);
         assert_eq!((code, meta()), (Some(wanted), before.clone()), "{arguments:?}: {text}");
     }
+    let (_, text) = format(dir.path(), &["-t", "another"]);
+    assert!(text.contains("not to cluster another"), "{text}");
 }
 
 #[test]

@@ -139,8 +139,11 @@ async fn describe(
     let mut entries =
         admin.describe_configs(resource).await.map_err(|error| resource_error(resource, &error))?;
     let missing = keys.iter().filter(|key| entries.iter().all(|entry| entry.name != **key));
-    let failures =
-        missing.map(|key| format!("{resource}: no config {key}{}", suggestion(resource, key))).collect();
+    let failures = missing.map(|key| match scope(resource).map(|scope| lookup(scope, key)) {
+        Some(Lookup::Known(_)) => format!("{resource}: {key} is not set"),
+        _ => format!("{resource}: no config {key}{}", suggestion(resource, key)),
+    });
+    let failures = failures.collect();
     entries.retain(|entry| all || keys.contains(&entry.name) || keys.is_empty() && entry.is_set_on(resource));
 
     let mut table = Table::new(["KEY", "VALUE", "SOURCE"]);

@@ -46,6 +46,10 @@ const OFFLINE_DIRECTORY_ADVICE: [&str; 2] = [
 const REGISTRY_ADVICE: &str =
     "If the topic belongs to another program, set tidemark.schema.registry.enable=false on every broker.";
 
+/// One voter does not make the cluster unhealthy, because it may be deliberate.
+const ONLY_VOTER_ADVICE: &str =
+    "it is the only voter, so the cluster depends on its disk: see `tidemark cluster add-voter --help`";
+
 /// The time that a fenced broker gets to respond. It is usually down.
 pub(super) const FENCED_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -191,6 +195,9 @@ fn render(status: &ClusterStatus, storage: &StorageStatus) -> String {
     });
     if !behind.is_empty() {
         line(format!("controllers that are offline or lagging: {}", list(behind)));
+    }
+    if status.voters == 1 && brokers.len() > 1 {
+        line(ONLY_VOTER_ADVICE.to_owned());
     }
     line(String::new());
     let mut table = Table::new(["BROKER", "ADDRESS", "LEADERS", "REPLICAS", "STORED"]);

@@ -34,6 +34,7 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
         cluster_id: Some("id".to_owned()),
         controller: Some(1),
         behind: Vec::new(),
+        voters: 3,
         brokers: vec![broker(1), broker(2)],
         topics: vec![topic],
         min_in_sync: BTreeMap::new(),
@@ -78,6 +79,14 @@ fn healthy_partitions_are_counted() {
         output.find("b   ").unwrap() < output.find("a   ").unwrap(),
         "the group with the most lag comes first: {output}"
     );
+}
+
+#[test]
+fn only_voter_of_several_brokers_is_named_and_healthy() {
+    let mut status = ClusterStatus { voters: 1, ..cluster(&[1, 2], 1) };
+    assert!(render(&status).contains("active controller 1\nit is the only voter") && status.is_healthy());
+    status.brokers.pop();
+    assert!(!render(&status).contains("voter") && !render(&cluster(&[1, 2], 1)).contains("voter"));
 }
 
 #[test]
