@@ -146,15 +146,10 @@ pub(super) fn compare_with_kafka(checks: &mut Checks) -> Outcome {
 /// Runs fixed seeds, and fails if a run fails or if the named scenarios lack a required effect.
 pub(super) fn simulation(_: &mut Checks) -> Outcome {
     let results = cargo::target_dir().join("simulate/ci.jsonl");
-    // With one seed for each scenario, the simulator uses only one CPU core.
-    std::thread::scope(|scope| {
-        let others = scope.spawn(|| {
-            run_simulator(&[&CORES])?;
-            REPEATED.iter().try_for_each(|name| run_simulator(&[&[name], &SEEDS, &["--twice"]]))
-        });
-        let scenarios = run_simulator(&[&["all"], &SEEDS, &["--results", &results.display().to_string()]]);
-        scenarios.and(others.join().expect("the thread only runs commands"))
-    })?;
+    let twice = ["--twice", "--twice-only", &REPEATED.join(",")];
+    let scenarios =
+        run_simulator(&[&["all"], &SEEDS, &twice, &["--results", &results.display().to_string()]]);
+    scenarios.and(run_simulator(&[&CORES]))?;
     effects::require(&results)
 }
 

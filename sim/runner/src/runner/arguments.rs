@@ -94,6 +94,9 @@ pub(super) struct Arguments {
     /// Run each seed twice, and fail if the hashes differ
     #[arg(long, help_heading = MANY)]
     pub twice: bool,
+    /// With --twice: run the seeds of all other scenarios only once
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', requires = "twice", help_heading = MANY)]
+    pub twice_only: Vec<String>,
     /// Print the hash of each seed
     #[arg(long, help_heading = MANY)]
     pub hashes: bool,

@@ -87,6 +87,7 @@ fn plan(arguments: &Arguments, known: KnownCauses) -> Plan {
         minutes: arguments.minutes,
         jobs: arguments.jobs.unwrap_or(cores),
         twice: arguments.twice,
+        twice_only: arguments.twice_only.clone(),
         hashes: arguments.hashes,
         until: arguments.invariants.clone(),
         until_failure: arguments.until_failure,

@@ -31,6 +31,8 @@ pub struct Plan {
     pub jobs: usize,
     /// Whether to run each seed in both a fresh and a long-lived process, and require equal hashes.
     pub twice: bool,
+    /// With `twice`: the scenarios that it applies to. Empty means all, and the regressions.
+    pub twice_only: Vec<String>,
     /// Print seed and hash of every seed.
     pub hashes: bool,
     /// With `until_failure`: the invariants or checkers whose violation stops the run. Empty means any.
@@ -48,6 +50,10 @@ pub struct Plan {
 }
 
 impl Plan {
+    fn runs_twice(&self, suite: &Suite) -> bool {
+        self.twice && (self.twice_only.is_empty() || self.twice_only.iter().any(|name| suite.is_named(name)))
+    }
+
     /// Whether the result has the failure that `until_failure` waits for.
     fn stops_at(&self, run: &CountedResult) -> bool {
         let wanted = |v: &Violation| self.until.is_empty() || self.until.iter().any(|name| v.is_of(name));
@@ -64,6 +70,10 @@ pub(super) enum Suite {
 }
 
 impl Suite {
+    fn is_named(&self, name: &str) -> bool {
+        matches!(self, Suite::Seeds(source) if source.name() == name)
+    }
+
     fn numbers(&self, plan: &Plan) -> Range<u64> {
         match self {
             Suite::Seeds(_) => plan.seeds.clone(),
@@ -140,6 +150,9 @@ fn run_with(
     workers: &(dyn Fn() -> Workers + Sync),
     print: &mut (dyn FnMut(&str) + Send),
 ) -> Result<usize, String> {
+    if let Some(name) = plan.twice_only.iter().find(|name| !suites.iter().any(|suite| suite.is_named(name))) {
+        return Err(format!("--twice-only names {name:?}, which is not among the scenarios to run"));
+    }
     let progress = Mutex::new(Progress {
         suites,
         plan,
@@ -155,7 +168,7 @@ fn run_with(
         loop {
             lock().report()?;
             let Some(id) = lock().take() else { return Ok(()) };
-            let run = workers.run(&suites[id.suite], id.number, plan.twice)?;
+            let run = workers.run(&suites[id.suite], id.number, plan.runs_twice(&suites[id.suite]))?;
             lock().complete(id, run);
         }
     };

@@ -19,6 +19,7 @@ fn run_suites(
         minutes: None,
         jobs: 1,
         twice: false,
+        twice_only: Vec::new(),
         hashes: false,
         until: Vec::new(),
         until_failure: false,
@@ -76,6 +77,16 @@ fn later_suites_run_during_the_first_and_are_printed_after_it() {
         "regressions: 1 scenarios; 0 failed",
     ];
     assert_eq!(output, expected);
+}
+
+#[test]
+fn twice_only_repeats_the_scenarios_that_it_names() {
+    let workers = || Workers { fresh: worker(|_| {}), long_lived: worker(|result| result.hash += "x") };
+    let only =
+        |name: &str| run_suites(|plan| (plan.twice, plan.twice_only) = (true, vec![name.into()]), workers);
+    let (failed, output) = only(SECOND);
+    assert_eq!((failed, output[1].as_str()), (Ok(1), "FAILED disk_faults seed 0"));
+    assert!(only("misspelt").0.is_err_and(|why| why.contains("not among the scenarios")));
 }
 
 #[test]
