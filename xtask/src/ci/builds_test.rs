@@ -22,13 +22,20 @@ fn named_packages_exist() {
 }
 
 #[test]
-fn lint_of_a_compiled_crate_is_reported_once_also_when_the_crate_is_up_to_date() {
+fn lint_of_a_compiled_crate_is_reported_once_also_when_it_is_up_to_date_or_has_no_tests() {
     let root = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(root.path().join(name), text).unwrap();
     write("Cargo.lock", "version = 4\n[[package]]\nname = \"a\"\nversion = \"0.0.0\"\n");
-    write("Cargo.toml", "package.name = 'a'\nlib.path = 'a.rs'\nprofile.ci.inherits = 'dev'\n[workspace]");
     write("a.rs", "pub fn one() -> u8 { return 1; }");
-    for _ in 0..2 {
+    for has_tests in [true, true, false] {
+        let library = format!("lib.path = 'a.rs'\nlib.test = {has_tests}");
+        write(
+            "Cargo.toml",
+            &format!("package.name = 'a'\n{library}\nprofile.ci.inherits = 'dev'\n[workspace]"),
+        );
+        if !has_tests {
+            write("a.rs", "pub fn two() -> u8 { return 2; }");
+        }
         let mut build = compile("build");
         build.args(["--lib", "--tests", "--message-format=json", "--target-dir=target"]);
         let output = build.current_dir(root.path()).output().unwrap();
