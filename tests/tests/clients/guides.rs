@@ -112,7 +112,8 @@ fn prepare(name: &str) {
     }
     std::fs::create_dir_all(&dir).expect("creating the directory");
     let mut bash = std::process::Command::new("bash");
-    bash.args(["-e", "-x", "-c", &script]).env("GOFLAGS", "-buildvcs=false").current_dir(&dir);
+    let go_flags = std::env::var("GOFLAGS").unwrap_or_default() + " -buildvcs=false";
+    bash.args(["-e", "-x", "-c", &script]).env("GOFLAGS", go_flags).current_dir(&dir);
     run(&mut bash, b"").expect(&format!("preparing docs/{name}"));
     std::fs::write(copy, script).expect("saving the script");
 }
