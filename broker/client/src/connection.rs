@@ -65,10 +65,21 @@ struct Expected {
 /// An in-flight request. Dropping it does not cancel the request.
 #[must_use = "the response is discarded unless it is awaited"]
 pub struct Pending<Q: Request> {
+    pub(crate) frame: PendingFrame,
+    request: PhantomData<fn() -> Q>,
+}
+
+/// An in-flight request of any type. Code that waits for it is compiled once.
+pub(crate) struct PendingFrame {
     runtime: ClientRuntime,
     version: i16,
     answer: oneshot::Receiver<Result<Bytes, Ending>>,
-    request: PhantomData<fn() -> Q>,
+}
+
+/// A response that is not yet decoded.
+pub(crate) struct ResponseFrame {
+    bytes: Bytes,
+    version: i16,
 }
 
 impl Connection {
@@ -139,7 +150,7 @@ impl Connection {
     pub async fn send<Q: Request>(&mut self, version: i16, request: &Q) -> Result<Pending<Q>, CallError> {
         let (sender, response) = oneshot::channel();
         self.submit(version, request, Some(sender)).await?;
-        Ok(Pending { runtime: self.runtime.clone(), version, answer: response, request: PhantomData })
+        Ok(self.pending(version, response))
     }
 
     /// Like [`Connection::send`], but fails instead of waiting when too many requests are in flight.
@@ -147,7 +158,7 @@ impl Connection {
         let (sender, response) = oneshot::channel();
         let outgoing = self.outgoing(version, request, Some(sender))?;
         self.try_enqueue(outgoing)?;
-        Ok(Pending { runtime: self.runtime.clone(), version, answer: response, request: PhantomData })
+        Ok(self.pending(version, response))
     }
 
     /// Like [`Connection::send_unanswered`], but never waits.
@@ -195,6 +206,17 @@ impl Connection {
         Ok(Outgoing { frame, expected })
     }
 
+    fn pending<Q: Request>(
+        &self,
+        version: i16,
+        answer: oneshot::Receiver<Result<Bytes, Ending>>,
+    ) -> Pending<Q> {
+        Pending {
+            frame: PendingFrame { runtime: self.runtime.clone(), version, answer },
+            request: PhantomData,
+        }
+    }
+
     fn try_enqueue(&mut self, outgoing: Outgoing) -> Result<(), CallError> {
         self.outbox.try_send(outgoing).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => CallError::Busy,
@@ -217,14 +239,27 @@ impl Drop for Connection {
 impl<Q: Request> Pending<Q> {
     /// Waits for the response until `deadline`.
     pub async fn response(self, deadline: Instant) -> Result<Q::Response, CallError> {
-        let frame = tokio::select! {
+        self.frame.response(deadline).await?.decode::<Q>()
+    }
+}
+
+impl PendingFrame {
+    pub(crate) async fn response(self, deadline: Instant) -> Result<ResponseFrame, CallError> {
+        let bytes = tokio::select! {
             biased;
             // A dropped sender means that the connection was dropped or the writer failed before this
             // request.
             response = self.answer => response.unwrap_or(Err(Ending::Here)).map_err(CallError::Closed)?,
             () = self.runtime.sleep_until(deadline) => return Err(CallError::TimedOut),
         };
-        let (_, response) = Frame::decode_response::<Q>(frame, self.version).map_err(CallError::Answer)?;
+        Ok(ResponseFrame { bytes, version: self.version })
+    }
+}
+
+impl ResponseFrame {
+    pub(crate) fn decode<Q: Request>(self) -> Result<Q::Response, CallError> {
+        let (_, response) =
+            Frame::decode_response::<Q>(self.bytes, self.version).map_err(CallError::Answer)?;
         Ok(response)
     }
 }

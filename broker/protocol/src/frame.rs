@@ -19,7 +19,7 @@ const INITIAL_BUFFER_BYTES: usize = 256;
 pub type ErrorCounts = Vec<(i16, u32)>;
 
 /// A request message.
-pub trait Request: Message {
+pub trait Request: Message + Sync {
     /// The API of the request.
     const KEY: ApiKey;
     /// The matching response type.

@@ -5,12 +5,13 @@
 
 use super::{Admin, AdminError, open_link};
 use crate::cluster::ClusterConfig;
+use crate::connection::{PendingFrame, ResponseFrame};
 use crate::endpoint::Endpoint;
 use crate::environment::ClientRuntime;
 use crate::error::CallError;
 use crate::link::Link;
 use crate::security::Security;
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use protocol::Request;
@@ -45,7 +46,7 @@ impl Peers {
     }
 
     /// Begins an exchange with a broker, on its connection if that is still open.
-    fn exchange<Q>(&mut self, broker: i32) -> Exchange<Q> {
+    fn exchange<'a>(&mut self, broker: i32) -> Exchange<'a> {
         Exchange {
             broker,
             endpoint: self.endpoints.get(&broker).cloned(),
@@ -67,13 +68,25 @@ impl Peers {
     }
 }
 
+/// A request of any type, so that the exchanges are compiled once.
+trait AnyRequest: Sync {
+    fn post(&self, link: &mut Link, newest_version: i16) -> Result<PendingFrame, CallError>;
+}
+
+impl<Q: Request> AnyRequest for Q {
+    fn post(&self, link: &mut Link, newest_version: i16) -> Result<PendingFrame, CallError> {
+        let version = link.version::<Q>(newest_version).ok_or(CallError::Unspoken)?;
+        Ok(link.post(version, self)?.frame)
+    }
+}
+
 /// The requests to one broker, each with its position in the caller's list.
-struct Exchange<Q> {
+struct Exchange<'a> {
     broker: i32,
     endpoint: Option<Endpoint>,
     link: Option<Link>,
     failure: Option<AdminError>,
-    requests: Vec<(usize, Q)>,
+    requests: Vec<(usize, &'a dyn AnyRequest)>,
 }
 
 /// The settings that all exchanges of one call share.
@@ -85,7 +98,7 @@ struct Settings<'a> {
     newest_version: i16,
 }
 
-type Responses<Q> = Vec<(usize, Result<<Q as Request>::Response, AdminError>)>;
+type Response = Result<ResponseFrame, AdminError>;
 
 impl Admin {
     /// Sets the time that each broker has to accept a connection when a call needs several brokers.
@@ -108,44 +121,53 @@ impl Admin {
         newest_version: i16,
         requests: Vec<(i32, Q)>,
     ) -> Vec<Result<Q::Response, AdminError>> {
-        if requests.iter().any(|(broker, _)| !self.peers.endpoints.contains_key(broker))
-            && let Err(error) = self.live_brokers().await
-        {
-            return requests.iter().map(|_| Err(error.clone())).collect();
-        }
-        self.peers.expire_failures(self.runtime.now());
-        // Sorted by broker. A map and a sort would be compiled again for each type of request.
-        let mut exchanges: Vec<Exchange<Q>> = Vec::new();
-        let mut responses = Vec::with_capacity(requests.len());
-        for (broker, request) in requests {
-            let at =
-                exchanges.binary_search_by_key(&broker, |exchange| exchange.broker).unwrap_or_else(|at| {
-                    exchanges.insert(at, self.peers.exchange(broker));
-                    at
-                });
-            exchanges[at].requests.push((responses.len(), request));
-            responses.push(None);
-        }
-        let settings = Settings {
-            runtime: &self.runtime,
-            config: &self.config,
-            security: &self.security,
-            connect_timeout: self.peers.connect_timeout.min(self.config.setup_timeout),
-            newest_version,
-        };
-        let running: Vec<_> = exchanges.iter_mut().map(|exchange| exchange.run(&settings)).collect();
-        for (position, response) in join_all(running).await.into_iter().flatten() {
-            responses[position] = Some(response);
-        }
-        for exchange in exchanges {
-            let broker = exchange.broker;
-            if let Some(error) = exchange.failure {
-                self.peers.failures.entry(broker).or_insert((self.runtime.now(), error));
-            } else if let Some(link) = exchange.link {
-                self.peers.links.insert(broker, link);
+        let untyped =
+            requests.iter().map(|(broker, request)| (*broker, request as &dyn AnyRequest)).collect();
+        let frames = self.exchange_all(newest_version, untyped).await;
+        frames.into_iter().map(|frame| frame?.decode::<Q>().map_err(AdminError::Failed)).collect()
+    }
+
+    fn exchange_all<'a>(
+        &'a mut self,
+        newest_version: i16,
+        requests: Vec<(i32, &'a dyn AnyRequest)>,
+    ) -> BoxFuture<'a, Vec<Response>> {
+        Box::pin(async move {
+            if requests.iter().any(|(broker, _)| !self.peers.endpoints.contains_key(broker))
+                && let Err(error) = self.live_brokers().await
+            {
+                return requests.iter().map(|_| Err(error.clone())).collect();
             }
-        }
-        responses.into_iter().map(|response| response.expect("each request has a result")).collect()
+            self.peers.expire_failures(self.runtime.now());
+            let (mut exchanges, mut responses) = (BTreeMap::new(), Vec::with_capacity(requests.len()));
+            for (broker, request) in requests {
+                let exchange = exchanges.entry(broker).or_insert_with(|| self.peers.exchange(broker));
+                exchange.requests.push((responses.len(), request));
+                responses.push(None);
+            }
+            let settings = Settings {
+                runtime: &self.runtime,
+                config: &self.config,
+                security: &self.security,
+                connect_timeout: self.peers.connect_timeout.min(self.config.setup_timeout),
+                newest_version,
+            };
+            let mut running = Vec::new();
+            for exchange in exchanges.values_mut() {
+                running.push(exchange.run(&settings));
+            }
+            for (position, response) in join_all(running).await.into_iter().flatten() {
+                responses[position] = Some(response);
+            }
+            for (broker, exchange) in exchanges {
+                if let Some(error) = exchange.failure {
+                    self.peers.failures.entry(broker).or_insert((self.runtime.now(), error));
+                } else if let Some(link) = exchange.link {
+                    self.peers.links.insert(broker, link);
+                }
+            }
+            responses.into_iter().map(|response| response.expect("each request has a result")).collect()
+        })
     }
 
     /// Sends the same request to brokers that Metadata omits, on new connections. Each gets `timeout` for its
@@ -183,9 +205,9 @@ impl Admin {
     }
 }
 
-impl<Q: Request> Exchange<Q> {
+impl Exchange<'_> {
     /// Sends the requests in order. Once the connection has failed, the remaining ones fail with its error.
-    async fn run(&mut self, settings: &Settings<'_>) -> Responses<Q> {
+    async fn run(&mut self, settings: &Settings<'_>) -> Vec<(usize, Response)> {
         if self.failure.is_none() && self.link.is_none() {
             match connect(self.broker, self.endpoint.as_ref(), settings).await {
                 Ok(link) => self.link = Some(link),
@@ -199,8 +221,7 @@ impl<Q: Request> Exchange<Q> {
             while in_flight.len() < IN_FLIGHT_MAX
                 && let Some((position, request)) = unsent.pop_front()
             {
-                let version = link.version::<Q>(settings.newest_version).ok_or(CallError::Unspoken);
-                in_flight.push_back((position, version.and_then(|version| link.post(version, &request))));
+                in_flight.push_back((position, request.post(link, settings.newest_version)));
             }
             let Some((position, pending)) = in_flight.pop_front() else { break };
             let deadline = settings.runtime.now() + settings.config.request_timeout;
