@@ -295,7 +295,7 @@ impl Admin {
             let topics: Result<Vec<TopicDescription>, AdminError> =
                 response.topics.into_iter().filter(|topic| topic.name.is_some()).map(description).collect();
             let mut topics = topics?;
-            topics.sort_by(|a, b| a.name.cmp(&b.name));
+            topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
             Ok(topics)
         })
     }
@@ -478,7 +478,7 @@ fn description(topic: MetadataResponseTopic) -> Result<TopicDescription, AdminEr
         in_sync: partition.isr_nodes,
     });
     let mut partitions: Vec<PartitionDescription> = partitions.collect();
-    partitions.sort_by_key(|partition| partition.index);
+    partitions.sort_unstable_by_key(|partition| partition.index);
     Ok(TopicDescription {
         name: topic.name.unwrap_or_default(),
         id: TopicId(topic.topic_id),

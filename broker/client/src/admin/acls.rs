@@ -63,7 +63,7 @@ impl Admin {
                 bindings.push(binding(resource.resource_type, name, resource.pattern_type, acl)?);
             }
         }
-        bindings.sort();
+        bindings.sort_unstable();
         Ok(bindings)
     }
 
@@ -89,7 +89,7 @@ impl Admin {
                 AclDescription { principal: acl.principal, host: acl.host, operation, permission_type };
             bindings.push(binding(acl.resource_type, acl.resource_name, acl.pattern_type, entry)?);
         }
-        bindings.sort();
+        bindings.sort_unstable();
         Ok(bindings)
     }
 

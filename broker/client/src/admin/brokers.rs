@@ -120,7 +120,7 @@ impl Admin {
                 is_fenced: broker.is_fenced,
             });
             let mut brokers: Vec<BrokerDescription> = brokers.collect();
-            brokers.sort_by_key(|broker| broker.id);
+            brokers.sort_unstable_by_key(|broker| broker.id);
             Ok(brokers)
         })
     }
@@ -196,7 +196,7 @@ impl Admin {
                 max_level: supported.max_version,
             });
             let mut features: Vec<Feature> = features.collect();
-            features.sort_by(|a, b| a.name.cmp(&b.name));
+            features.sort_unstable_by(|a, b| a.name.cmp(&b.name));
             Ok(features)
         })
     }

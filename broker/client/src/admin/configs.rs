@@ -205,7 +205,7 @@ impl Admin {
                 documentation: config.documentation,
             });
             let mut entries: Vec<ConfigEntry> = entries.collect();
-            entries.sort_by(|a, b| a.name.cmp(&b.name));
+            entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
             Ok(entries)
         })
     }

@@ -266,7 +266,7 @@ fn parse(response: DescribeLogDirsResponse) -> Result<Vec<LogDirDescription>, Ad
             }
         }
         for logs in [&mut directory.replicas, &mut directory.future_replicas] {
-            logs.sort_by(|a, b| a.partition.cmp(&b.partition));
+            logs.sort_unstable_by(|a, b| a.partition.cmp(&b.partition));
         }
         directories.push(directory);
     }

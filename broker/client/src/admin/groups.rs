@@ -191,8 +191,8 @@ impl Admin {
 
             for group in described.values_mut().flatten() {
                 group.coordinator = self.coordinators.get(&group.id).copied().unwrap_or(-1);
-                group.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
-                group.members.iter_mut().for_each(|member| member.assignment.sort());
+                group.members.sort_unstable_by(|a, b| a.member_id.cmp(&b.member_id));
+                group.members.iter_mut().for_each(|member| member.assignment.sort_unstable());
             }
             Ok(described)
         })
@@ -326,6 +326,6 @@ fn sorted_partitions(assignment: &Assignment) -> Vec<TopicPartition> {
         topic.partitions.iter().map(|index| TopicPartition::new(&topic.topic_name, *index))
     });
     let mut partitions: Vec<TopicPartition> = partitions.collect();
-    partitions.sort();
+    partitions.sort_unstable();
     partitions
 }

@@ -99,7 +99,7 @@ impl Admin {
             check(response.error_code, response.error_message)?;
             let entries = response.entries.unwrap_or_default();
             let mut quotas = entries.into_iter().map(quota).collect::<Result<Vec<_>, _>>()?;
-            quotas.sort_by(|a, b| a.entity.cmp(&b.entity));
+            quotas.sort_unstable_by(|a, b| a.entity.cmp(&b.entity));
             Ok(quotas)
         })
     }

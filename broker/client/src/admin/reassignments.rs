@@ -72,7 +72,7 @@ impl Admin {
                     removing: at.removing_replicas,
                 }));
             }
-            reassignments.sort_by(|a, b| a.partition.cmp(&b.partition));
+            reassignments.sort_unstable_by(|a, b| a.partition.cmp(&b.partition));
             Ok(reassignments)
         })
     }

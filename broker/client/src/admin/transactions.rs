@@ -234,7 +234,7 @@ fn description(state: TransactionState, coordinator: i32) -> Result<TransactionD
         topic.partitions.iter().map(|partition| TopicPartition::new(&topic.topic, *partition))
     });
     let mut partitions: Vec<TopicPartition> = partitions.collect();
-    partitions.sort();
+    partitions.sort_unstable();
     Ok(TransactionDescription {
         id: state.transactional_id,
         state: state.transaction_state,

@@ -33,10 +33,10 @@ impl Admin {
                 let known = infos
                     .filter_map(|info| Some((ScramMechanism::from_id(info.mechanism)?, info.iterations)));
                 let mut credentials: Vec<_> = known.collect();
-                credentials.sort();
+                credentials.sort_unstable();
                 users.push(ScramUser { name: result.user, credentials });
             }
-            users.sort_by(|a, b| a.name.cmp(&b.name));
+            users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
             Ok(users)
         })
     }
