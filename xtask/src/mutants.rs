@@ -8,8 +8,8 @@
 //! If `scenarios/regressions` has a concrete scenario with the mutant's name, it also runs. A regression that
 //! no longer detects its bug fails the command, and must be regenerated.
 //!
-//! `--blind` names no scenario (`blind`), `--check` only compiles (`check`), and `--plant` edits the working
-//! tree (`plant`).
+//! `--blind` names no scenario (`blind`), `--generated` draws mutants from the code (`generated`), `--check`
+//! only compiles (`check`), and `--plant` edits the working tree (`plant`).
 
 mod binaries;
 mod blind;
@@ -17,6 +17,7 @@ mod blind_results;
 mod check;
 mod copy;
 pub(crate) mod file;
+mod generated;
 mod hunt;
 mod plant;
 mod results;
@@ -33,7 +34,8 @@ use std::path::{Path, PathBuf};
 /// Injects known bugs, and counts the seeds that the simulator needs to detect each one.
 #[derive(Debug, Default, PartialEq, Eq, Parser)]
 #[command(bin_name = "cargo xtask mutants", args_override_self = true)]
-#[command(group(ArgGroup::new("mode").args(["blind", "check", "plant", "unplant"])))]
+#[command(group(ArgGroup::new("mode").args(["blind", "generated", "check", "plant", "unplant"])))]
+#[command(group(ArgGroup::new("score").args(["blind", "generated"])))]
 struct Options {
     /// Names of mutant files, without .toml [default: all]
     #[arg(value_name = "ID")]
@@ -50,6 +52,16 @@ struct Options {
     /// Score the hunt: search for each mutant without naming a scenario
     #[arg(long)]
     blind: bool,
+    /// Score the hunt on a new sample of generated mutants
+    #[arg(long, conflicts_with_all = ["ids", "ledger", "set", "only"])]
+    generated: bool,
+    /// With --generated: the number of mutants [default: 300]
+    #[arg(long, value_name = "N", requires = "generated", conflicts_with_all = ["blind", "check", "plant", "unplant"])]
+    sample: Option<NonZeroUsize>,
+    /// With --generated: the paths to mutate [default: storage, replication, tiering and the balancer]
+    #[arg(long = "in", value_name = "PATH,…", value_delimiter = ',', requires = "generated")]
+    #[arg(conflicts_with_all = ["blind", "check", "plant", "unplant"])]
+    paths: Vec<String>,
     /// Only check that the mutants compile
     #[arg(long)]
     check: bool,
@@ -62,11 +74,11 @@ struct Options {
     /// The directory of mutants [default: scenarios/blind with --blind, otherwise all sets]
     #[arg(long, value_name = "DIR", requires = "mode")]
     set: Option<PathBuf>,
-    /// With --blind: the processor time of each mutant's hunt [default: 150]
-    #[arg(long, value_name = "S", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
+    /// The processor time of each hunt [default: 150 with --blind, 1200 with --generated]
+    #[arg(long, value_name = "S", requires = "score", conflicts_with_all = ["check", "plant", "unplant"])]
     cpu_seconds: Option<NonZeroU32>,
-    /// With --blind: the first seed of each hunt [default: 1000000]
-    #[arg(long, value_name = "SEED", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
+    /// The seed of the hunts and of the sample [default: 1000000 with --blind, otherwise the clock]
+    #[arg(long, value_name = "SEED", requires = "score", conflicts_with_all = ["check", "plant", "unplant"])]
     from: Option<u64>,
     /// The cargo profile of the simulator [default: release]
     #[arg(long, value_name = "NAME", conflicts_with_all = ["check", "plant", "unplant"])]
@@ -91,6 +103,9 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let root = cargo::root();
     if options.blind {
         return blind::run(&root, &options);
+    }
+    if options.generated {
+        return generated::run(&root, &options);
     }
     if options.check {
         return check::run(&root, &load_sets(&root, &options)?, &options);

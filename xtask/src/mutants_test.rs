@@ -26,6 +26,7 @@ fn invalid_options_are_rejected() {
 #[test]
 fn options_of_another_mode_are_rejected() {
     assert!(parse("--blind a --set x --cpu-seconds 9 --jobs 1 --profile dev --ledger").is_ok());
+    assert!(parse("--generated --sample 9 --in a,b --cpu-seconds 9 --from 1 --profile replay").is_ok());
     assert!(parse("a --profile replay").is_ok());
     assert!(parse("--check a --set x").is_ok());
     assert!(parse("--plant a --set x").is_ok());
@@ -38,6 +39,10 @@ fn options_of_another_mode_are_rejected() {
         "--check --ledger",
         "--check --profile replay",
         "--set x",
+        "--sample 9",
+        "--blind --sample 9",
+        "--generated a",
+        "--generated --ledger",
         "--plant a b",
         "--plant a --unplant a",
     ] {

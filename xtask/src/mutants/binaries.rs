@@ -3,7 +3,7 @@
 use super::file::{self, Mutant};
 use super::shared_build::SharedBuild;
 use super::switch::VARIABLE;
-use crate::{Outcome, cargo, simulate};
+use crate::{Outcome, simulate};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -44,8 +44,7 @@ impl Binaries {
         profile: &str,
         folder: &Path,
     ) -> Result<Binaries, String> {
-        let arguments = ["build", "--package", "tidemark-sim", "--profile", profile];
-        let build = SharedBuild::new(root, &cargo::target_dir().join("mutants/build"), &arguments)?;
+        let build = SharedBuild::of_simulator(root, profile)?;
         let others = file::all_sets(root)?;
         let planted = to_plant(set, &others);
         println!("building the simulator with {} mutants (profile {profile})", planted.len());
@@ -70,6 +69,10 @@ impl Binaries {
         test: impl Fn(&Mutant, Simulator<'_>) -> Result<T, String> + Sync,
         mut report: impl FnMut(&Mutant, Result<T, String>) -> Outcome,
     ) -> Outcome {
+        let test = |(mutant, binary): &(&Mutant, PathBuf)| {
+            test(mutant, Simulator { binary, mutant: Some(&mutant.id) })
+        };
+        let mut report = |(mutant, _): (&Mutant, PathBuf), result| report(mutant, result);
         let shared = mutants.iter().filter(|mutant| !self.left_out.contains_key(&mutant.id));
         in_parallel(shared.map(|mutant| (*mutant, self.shared.clone())).collect(), jobs, &test, &mut report)?;
         let mut alone = Vec::new();
@@ -79,7 +82,7 @@ impl Binaries {
             let binary = self.shared.with_file_name(format!("tidemark-sim-with-{}", mutant.id));
             match self.build.build_alone(mutant).and_then(|()| copy(&self.built, &binary)) {
                 Ok(()) => alone.push((mutant, binary)),
-                Err(why) => report(mutant, Err(why))?,
+                Err(why) => report((mutant, binary), Err(why))?,
             }
         }
         in_parallel(alone, jobs, &test, &mut report)
@@ -100,12 +103,12 @@ fn copy(from: &Path, to: &Path) -> Outcome {
         .map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
 }
 
-/// Tests each mutant with its binary, until `report` returns an error.
-pub(super) fn in_parallel<T: Send>(
-    mutants: Vec<(&Mutant, PathBuf)>,
+/// Tests each mutant, until `report` returns an error.
+pub(super) fn in_parallel<M: Send, T: Send>(
+    mutants: Vec<M>,
     jobs: usize,
-    test: &(impl Fn(&Mutant, Simulator<'_>) -> T + Sync),
-    report: &mut impl FnMut(&Mutant, T) -> Outcome,
+    test: &(impl Fn(&M) -> T + Sync),
+    report: &mut impl FnMut(M, T) -> Outcome,
 ) -> Outcome {
     let queue = Mutex::new(mutants.into_iter());
     let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
@@ -113,8 +116,8 @@ pub(super) fn in_parallel<T: Send>(
         let (results, receiver) = mpsc::channel();
         for results in vec![results; jobs] {
             scope.spawn(move || {
-                while let Some((mutant, binary)) = next() {
-                    let result = test(mutant, Simulator { binary: &binary, mutant: Some(&mutant.id) });
+                while let Some(mutant) = next() {
+                    let result = test(&mutant);
                     if results.send((mutant, result)).is_err() {
                         return;
                     }

@@ -37,13 +37,13 @@ fn only_a_timely_failure_that_the_mutant_causes_is_found() {
     let mutants = ["bug", "core.false_alarm", "core.raft", "error", "false_alarm", "harmless", "late"]
         .map(|id| file::parse(id, "not_applicable = 'in a test'", Keys::Edit).unwrap());
     let mut verdicts = std::collections::BTreeMap::new();
-    let mut report = |mutant: &Mutant, verdict: Result<Verdict, String>| {
-        verdicts.insert(mutant.id.clone(), verdict.map(|verdict| (verdict.found, verdict.text)));
+    let mut report = |mutant: Mutant, verdict: Result<Verdict, String>| {
+        verdicts.insert(mutant.id, verdict.map(|verdict| (verdict.found, verdict.text)));
         Ok(())
     };
-    let binaries = mutants.iter().map(|mutant| (mutant, shared.clone())).collect();
-    let test = |mutant: &Mutant, simulator: Simulator<'_>| hunts.run_one(mutant, simulator);
-    in_parallel(binaries, 2, &test, &mut report).unwrap();
+    let test =
+        |mutant: &Mutant| hunts.run_one(mutant, Simulator { binary: &shared, mutant: Some(&mutant.id) });
+    in_parallel(mutants.into(), 2, &test, &mut report).unwrap();
     assert_eq!(
         verdicts["bug"],
         Ok((true, "found in 2.0 CPU s, 1 seeds: swarm seed 4, checker acked".into()))

@@ -2,11 +2,17 @@
 
 use super::binaries::Simulator;
 use super::file::CORE_PREFIX;
+use super::switch::VARIABLE;
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::Write;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
+
+/// The processor time after which a hunt's run hangs.
+const RUN_SECONDS_MAX: u64 = 600;
+/// The memory of a repeated run. A mutant's endless loop could otherwise take all of the machine's.
+const RUN_BYTES_MAX: u64 = 8 << 30;
 
 /// The outcome of a hunt.
 #[derive(Clone, Debug, PartialEq)]
@@ -91,15 +97,23 @@ impl Simulator<'_> {
             let text = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
             serde_json::from_slice(&text).map_err(|error| format!("{}: {error}", path.display()))?
         };
-        let checker = failed_checker(result, &input);
+        let checker = failed_checkers(result, &input).into_iter().next();
         Ok(checker.map(|checker| Failure { name: name.to_string(), seed, checker, input }))
     }
 
     /// Whether the run with the input of a [`Failure`] passes.
     pub(super) fn passes(self, input: &Value) -> Result<bool, String> {
-        let failed = |error| format!("{}: {error}", self.binary.display());
-        let mut command = self.command(&["worker"]);
-        let mut worker = command
+        Ok(failed_checkers(&self.repeat(input, RUN_SECONDS_MAX)?, input).is_empty())
+    }
+
+    /// Repeats a run, and returns its result. A worker that aborts or exceeds a limit counts as a panic,
+    /// as it does in a hunt.
+    pub(super) fn repeat(self, input: &Value, cpu_seconds: u64) -> Result<Value, String> {
+        let failed = |error| format!("prlimit {}: {error}", self.binary.display());
+        let mut worker = Command::new("prlimit")
+            .args([format!("--cpu={cpu_seconds}"), format!("--data={RUN_BYTES_MAX}"), "--core=0".to_owned()])
+            .args([self.binary, Path::new("worker")])
+            .env(VARIABLE, self.mutant.unwrap_or_default())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
@@ -108,16 +122,17 @@ impl Simulator<'_> {
         let sent = writeln!(worker.stdin.take().expect("piped"), "{input}");
         let output = worker.wait_with_output().map_err(failed)?;
         sent.map_err(failed)?;
-        let result = serde_json::from_slice(&output.stdout);
-        Ok(result.is_ok_and(|result| failed_checker(&result, input).is_none()))
+        let died = |_| json!({ "violations": [{ "invariant": "panic", "checker": "panic" }] });
+        Ok(serde_json::from_slice(&output.stdout).unwrap_or_else(died))
     }
 }
 
-/// The checker of the first violation that the scenario does not expect.
-fn failed_checker(result: &Value, scenario: &Value) -> Option<String> {
+/// The checkers of the violations that the scenario does not expect, in their order.
+pub(super) fn failed_checkers(result: &Value, scenario: &Value) -> Vec<String> {
     let is_expected = |invariant| scenario["expected"].as_array().is_some_and(|all| all.contains(invariant));
-    let violation = result["violations"].as_array()?.iter().find(|one| !is_expected(&one["invariant"]))?;
-    Some(violation["checker"].as_str()?.to_string())
+    let violations = result["violations"].as_array().into_iter().flatten();
+    let unexpected = violations.filter(|one| !is_expected(&one["invariant"]));
+    unexpected.filter_map(|one| Some(one["checker"].as_str()?.to_string())).collect()
 }
 
 /// The user and system time of a process and of the children that it has waited for, from `/proc/PID/stat`.

@@ -17,9 +17,9 @@ fn expected_violation_is_not_a_failure() {
         { "invariant": "I1", "checker": "acked" },
         { "invariant": "I2", "checker": "order" },
     ] });
-    assert_eq!(failed_checker(&result, &json!({})).as_deref(), Some("acked"));
-    assert_eq!(failed_checker(&result, &json!({ "expected": ["I1"] })).as_deref(), Some("order"));
-    assert_eq!(failed_checker(&result, &json!({ "expected": ["I1", "I2"] })), None);
+    assert_eq!(failed_checkers(&result, &json!({})), ["acked", "order"]);
+    assert_eq!(failed_checkers(&result, &json!({ "expected": ["I1"] })), ["order"]);
+    assert_eq!(failed_checkers(&result, &json!({ "expected": ["I1", "I2"] })), [""; 0]);
 }
 
 #[test]

@@ -22,10 +22,10 @@ pub(super) struct SharedBuild {
 }
 
 /// The output of a failed build.
-struct Errors {
-    text: String,
+pub(super) struct Errors {
+    pub(super) text: String,
     /// For each error, the files and bytes that it points at. Its primary locations come first.
-    locations: Vec<Vec<(String, usize)>>,
+    pub(super) locations: Vec<Vec<(String, usize)>>,
 }
 
 /// The mutants that are behind the switch, by their index in the caller's list.
@@ -42,6 +42,12 @@ impl SharedBuild {
         })?;
         let arguments = arguments.iter().map(|word| word.to_string()).collect();
         Ok(SharedBuild { root: root.to_path_buf(), folder: folder.to_path_buf(), arguments, _lock: lock })
+    }
+
+    /// The build of the simulator, which all commands share.
+    pub(super) fn of_simulator(root: &Path, profile: &str) -> Result<SharedBuild, String> {
+        let arguments = ["build", "--package", "tidemark-sim", "--profile", profile];
+        SharedBuild::new(root, &cargo::target_dir().join("mutants/build"), &arguments)
     }
 
     /// Cargo's output directory.
@@ -92,6 +98,12 @@ impl SharedBuild {
         let errors = self.compile();
         write(shared)?;
         errors?.map_or(Ok(()), |errors| Err(format!("it does not compile:\n{}", errors.text.trim_end())))
+    }
+
+    /// Builds a copy in which these files have another text.
+    pub(super) fn compile_edited(&self, edited: &BTreeMap<&str, &str>) -> Result<Option<Errors>, String> {
+        copy::refresh(&self.root, &self.folder.join("tree"), edited)?;
+        self.compile()
     }
 
     /// Updates the copy, with the first `count` planted mutants.

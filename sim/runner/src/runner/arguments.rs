@@ -150,6 +150,9 @@ pub(super) struct HuntArguments {
     /// Directory for failed scenarios, their reports, and details.txt with what the hunt never reached
     #[arg(long, value_name = "DIR", default_value = "target/simulate")]
     pub keep: PathBuf,
+    /// Give each run a directory in DIR, with its input.json and result.json. Its worker runs there
+    #[arg(long, value_name = "DIR")]
+    pub save_runs: Option<PathBuf>,
     /// Do not shrink the failure or write a report
     #[arg(long)]
     pub no_shrink: bool,

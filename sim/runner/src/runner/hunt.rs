@@ -3,6 +3,7 @@
 
 mod corpus;
 mod coverage;
+mod run;
 mod sources;
 
 use super::arguments::HuntArguments;
@@ -13,9 +14,10 @@ use super::schedule::Schedule;
 use super::worker::HANGS;
 use super::{failure_groups, many, shrink};
 use corpus::Corpus;
+use run::Run;
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::variation::Actions;
-use sources::{Run, Sources};
+use sources::Sources;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -70,7 +72,9 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     }
     let hunt = Mutex::new(hunt);
     std::thread::scope(|scope| {
-        let work = || work(&sources, &hunt).inspect_err(|_| lock(&hunt).aborted = true);
+        let work = || {
+            work(&sources, arguments.save_runs.as_deref(), &hunt).inspect_err(|_| lock(&hunt).aborted = true)
+        };
         let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
         threads.into_iter().try_for_each(|thread| thread.join().expect("a panic aborts the process"))
     })?;
@@ -91,10 +95,12 @@ fn lock<'a, 'b>(hunt: &'a Mutex<Hunt<'b>>) -> MutexGuard<'a, Hunt<'b>> {
     hunt.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn work(sources: &Sources, hunt: &Mutex<Hunt<'_>>) -> Result<(), String> {
+fn work(sources: &Sources, saved: Option<&Path>, hunt: &Mutex<Hunt<'_>>) -> Result<(), String> {
     loop {
         let Some((index, seed)) = lock(hunt).next() else { return Ok(()) };
-        let run = sources.all[index].0.run(seed)?;
+        let directory = saved.map(|saved| saved.join(format!("{index}-{seed}")));
+        let drawn = sources.all[index].0.draw(seed)?;
+        let run = drawn.map(|drawn| Run::execute(drawn, directory.as_deref())).transpose()?;
         let mut hunt = lock(hunt);
         hunt.schedule.finished(index, run.as_ref().map_or(0, |run| run.counted.result.cpu_nanos));
         if let Some(run) = run {

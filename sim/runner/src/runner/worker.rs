@@ -9,6 +9,7 @@ use sim_harness::harness::Main;
 use sim_scenario::scenario::Scenario;
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::JoinHandle;
@@ -44,18 +45,24 @@ pub struct Worker {
     process: Option<Process>,
     /// Whether every scenario gets a process of its own.
     fresh: bool,
+    working_dir: PathBuf,
 }
 
 impl Worker {
     /// A worker that starts a new process for each scenario, so that no state carries over.
     pub fn fresh() -> Worker {
-        Worker { process: None, fresh: true }
+        Worker::fresh_in(Path::new("."))
+    }
+
+    /// Like [`Worker::fresh`], with this working directory.
+    pub(super) fn fresh_in(working_dir: &Path) -> Worker {
+        Worker { process: None, fresh: true, working_dir: working_dir.to_owned() }
     }
 
     /// A worker that reuses one process, with a thread per scenario. State that leaks between scenarios
     /// changes the hash. So does a use of the working directory, which differs from a fresh worker's.
     pub fn long_lived() -> Worker {
-        Worker { process: None, fresh: false }
+        Worker { process: None, fresh: false, working_dir: "/".into() }
     }
 
     /// Runs a scenario with the timeout [`SEED_MAX`].
@@ -72,7 +79,7 @@ impl Worker {
     pub(super) fn run_counted(&mut self, input: &Input, timeout: Duration) -> Result<CountedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
-            None => Process::start("worker", if self.fresh { "." } else { "/" }, |_| {})?,
+            None => Process::start("worker", &self.working_dir, |_| {})?,
         };
         let sent = writeln!(process.child.stdin.as_mut().expect("piped"), "{}", input.to_line());
         let sent = sent.map_err(|_| RecvTimeoutError::Disconnected);
@@ -102,7 +109,11 @@ pub(super) struct Process {
 
 impl Process {
     /// Runs a command of the simulator. `on_stderr` receives each line of its stderr.
-    pub(super) fn start(command: &str, working_dir: &str, on_stderr: fn(&str)) -> Result<Process, String> {
+    pub(super) fn start(
+        command: &str,
+        working_dir: impl AsRef<Path>,
+        on_stderr: fn(&str),
+    ) -> Result<Process, String> {
         let failed = |e| format!("cannot start a worker: {e}");
         let mut own = Command::new(std::env::current_exe().map_err(failed)?);
         own.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());

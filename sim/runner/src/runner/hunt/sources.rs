@@ -6,11 +6,8 @@ use crate::runner::all;
 use crate::runner::arguments::HuntArguments;
 use crate::runner::cores::Core;
 use crate::runner::input::Input;
-use crate::runner::one::CountedResult;
 use crate::runner::source::{self, Source};
-use crate::runner::worker::{SEED_MAX, Worker};
 use sim_runtime::random::Stream;
-use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::swarm::Swarm;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -27,29 +24,18 @@ const LOG_CORES_SHARE: f64 = 12.0;
 /// The other cores divide it equally.
 const CORES_SHARE: f64 = 16.0;
 
+/// The input of a run, and its features.
+pub(super) type Drawn = (Input, Vec<String>);
+
 /// Maps the seeds of a hunt to runs.
 pub(super) trait HuntSource: Send + Sync {
-    /// Runs a seed, or returns `None` if the source has nothing to run yet.
-    fn run(&self, seed: u64) -> Result<Option<Run>, String>;
-}
-
-/// A completed run.
-pub(super) struct Run {
-    pub(super) counted: CountedResult,
-    /// What the hunt keeps, shrinks and varies. A run without it is replayed by its name and seed.
-    pub(super) scenario: Option<Scenario>,
-}
-
-impl Run {
-    fn of(input: Input, features: Vec<String>) -> Result<Run, String> {
-        let counted = CountedResult { features, ..Worker::fresh().run_counted(&input, SEED_MAX)? };
-        Ok(Run { counted, scenario: input.scenario().cloned() })
-    }
+    /// The run of a seed, or `None` if the source has nothing to run yet.
+    fn draw(&self, seed: u64) -> Result<Option<Drawn>, String>;
 }
 
 impl HuntSource for Source {
-    fn run(&self, seed: u64) -> Result<Option<Run>, String> {
-        Run::of(self.input(seed)?, self.features(seed)).map(Some)
+    fn draw(&self, seed: u64) -> Result<Option<Drawn>, String> {
+        Ok(Some((self.input(seed)?, self.features(seed))))
     }
 }
 
@@ -62,18 +48,18 @@ struct CoveringSwarm {
 }
 
 impl HuntSource for CoveringSwarm {
-    fn run(&self, seed: u64) -> Result<Option<Run>, String> {
+    fn draw(&self, seed: u64) -> Result<Option<Drawn>, String> {
         let CoveringSwarm { swarm, coverage, is_short } = self;
         let chosen = coverage.lock().unwrap_or_else(PoisonError::into_inner).choose(swarm, seed, *is_short);
         let Some(seed) = chosen else { return Ok(None) };
         let features = swarm.features(seed).into_iter().map(str::to_owned).collect();
-        Run::of(swarm.sample(seed)?.into(), features).map(Some)
+        Ok(Some((swarm.sample(seed)?.into(), features)))
     }
 }
 
 impl HuntSource for Corpus {
-    fn run(&self, seed: u64) -> Result<Option<Run>, String> {
-        self.variation(seed).map(|(scenario, features)| Run::of(scenario.into(), features)).transpose()
+    fn draw(&self, seed: u64) -> Result<Option<Drawn>, String> {
+        Ok(self.variation(seed).map(|(scenario, features)| (scenario.into(), features)))
     }
 }
 
