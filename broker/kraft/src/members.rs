@@ -145,7 +145,7 @@ impl QuorumMembers {
         Some(voter)
     }
 
-    /// [`QuorumMembers::own_voter`], if it differs from the stored entry.
+    /// `own_voter`, if it differs from the stored entry.
     pub fn changed_own_voter(&self) -> Option<Voter> {
         self.own_voter().filter(|own| self.controllers.load().stored_voter(self.local.me) != Some(own))
     }

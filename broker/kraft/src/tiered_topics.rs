@@ -13,7 +13,7 @@ const NAMED_MAX: usize = 20;
 /// The topic config that enables tiered storage.
 pub(crate) const CONFIG: &str = TieredTopic::ENABLE;
 
-/// Whether this value of [`CONFIG`] enables tiered storage.
+/// Whether this value of the topic's config enables tiered storage.
 pub fn is_enabled(value: &str) -> bool {
     value.trim().eq_ignore_ascii_case("true")
 }

@@ -16,7 +16,7 @@ pub struct FileRecords {
     pub range: FileRange,
     /// It ends before the log is truncated.
     pub log: Generation,
-    /// From [`FileRangeLimit::try_acquire`].
+    /// From `FileRangeLimit::try_acquire`.
     pub _permit: OwnedSemaphorePermit,
 }
 

@@ -30,7 +30,7 @@ impl Controller {
     }
 
     /// Records how the registered incarnation has ended, if `request` looks it up. A request that names its
-    /// epoch reports a kill. That only shortens the wait for absent replicas ([`Recovery::awaits_until`]).
+    /// epoch reports a kill. That only shortens the wait for absent replicas (`Recovery::awaits_until`).
     pub fn record_lookup(&mut self, request: &BrokerRegistration) {
         let registered = self.speculative.broker(request.id).filter(|_| request.endpoints.is_empty());
         if let Some(broker) = registered.filter(|broker| broker.incarnation == request.incarnation) {
