@@ -1,7 +1,8 @@
 //! Adds partitions, lists their offsets and deletes their records.
 
 use super::routing::{Batched, Parsed, by_topic};
-use super::{Admin, AdminError, TopicDescription, check, description};
+use super::topics::description;
+use super::{Admin, AdminError, TopicDescription, check};
 use futures_util::future::BoxFuture;
 use model::{CollectByInsert, Uuid};
 use protocol::ErrorCode;
