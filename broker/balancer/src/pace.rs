@@ -9,10 +9,9 @@
 
 use crate::cluster::{Cluster, Partition, Presence, Role, copy_headroom};
 use crate::plan::{Action, Move, Plan, Reason};
+use model::limits::limits;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A copy of up to this size takes about as long as starting it does.
-const SMALL_BYTES: u64 = 1 << 20;
 /// The number of small copies that count as one move.
 const SMALL_PER_MOVE: usize = 8;
 
@@ -153,7 +152,7 @@ impl<'a> Usage<'a> {
     }
 
     fn count(&mut self, partition: &Partition, brokers: impl Iterator<Item = i32>) {
-        let cost = if partition.bytes() <= SMALL_BYTES { 1 } else { SMALL_PER_MOVE };
+        let cost = if partition.bytes() <= limits().small_replica_bytes { 1 } else { SMALL_PER_MOVE };
         brokers.for_each(|id| *self.copies.entry(id).or_default() += cost);
     }
 }

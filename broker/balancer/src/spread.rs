@@ -13,11 +13,9 @@ use crate::band::{Band, Bands};
 use crate::layout::{Fit, Layout};
 use crate::plan::{Notice, Reason};
 use crate::topic_counts::TopicCounts;
+use model::limits::limits;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-
-/// For the counts, smaller replicas move first. Below this size they count as equal.
-const SMALL_BYTES: u64 = 1 << 20;
 
 /// The rule of one pass over the replicas.
 #[derive(Clone, Copy)]
@@ -160,7 +158,7 @@ impl Spread<'_> {
                 let share = ((2 * (topic.len() - rank) as u64 - 1) << 32) / self.topics.total(partition);
                 let bytes = layout.bytes[partition];
                 let class = match pass {
-                    Pass::Replicas { .. } => (bytes / SMALL_BYTES).checked_ilog2(),
+                    Pass::Replicas { .. } => (bytes / limits().small_replica_bytes).checked_ilog2(),
                     // Even all replicas of this size would change little, and they would upset the counts.
                     Pass::Bytes { .. } if bytes * held.len() as u64 <= self.tolerance() => continue,
                     Pass::Bytes { .. } => None,

@@ -70,7 +70,7 @@ pub use image::topic::{LeaderRecovery, Partition, Topic};
 pub use image::{ClusterImage, Transaction};
 pub use partitions::alter_partition::{AlterOutcome, AlterPartition, AlterPartitions, AlteredPartition};
 pub use partitions::assign_directories::AssignDirectories;
-pub use partitions::elect_leaders::{BALANCE_MAX, ElectLeaders, ElectionKind, ElectionOutcomes};
+pub use partitions::elect_leaders::{ElectLeaders, ElectionKind, ElectionOutcomes};
 pub use partitions::lost_replicas::{LoseReplicas, LossOutcome, OpenLogQuery};
 pub use partitions::reassign_partitions::{ReassignPartitions, ReassignedPartition, ReassignmentOutcomes};
 pub use partitions::unclean_recovery::Recovery;

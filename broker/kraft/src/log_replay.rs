@@ -3,15 +3,13 @@
 use bytes::Bytes;
 use log::{Log, ReadError};
 use model::Offset;
+use model::limits::limits;
 use raft::VoterHistory;
 use records::batch::{BatchError, BatchHeader, check_crc, records};
 use records::metadata::{MetadataRecord, RecordError};
 use runtime::Disk;
 use std::fmt;
 use std::path::PathBuf;
-
-/// Bytes read at a time.
-const READ_BYTES: usize = 1024 * 1024;
 
 /// One batch of the metadata log.
 pub(super) struct Batch {
@@ -97,7 +95,8 @@ pub(super) async fn replay<D: Disk>(
 
 /// Reads at least the batch at `from`.
 async fn read<D: Disk>(log: &Log<D>, from: Offset, below: Offset) -> Result<Bytes, ReplayError> {
-    let bytes = log.slice(from, below, READ_BYTES, true).read().await.map_err(ReplayError::Read)?;
+    let bytes =
+        log.slice(from, below, limits().replay_read_bytes, true).read().await.map_err(ReplayError::Read)?;
     match BatchHeader::parse(&bytes) {
         Ok(_) => Ok(bytes),
         Err(error) => Err(corrupt(log, from, error)),

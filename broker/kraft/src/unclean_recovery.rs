@@ -16,6 +16,7 @@ use crate::node_client::NodeClient;
 use crate::node_security::NodeSecurity;
 use controller::{Broker, ElectLeaders, Recovery};
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, CollectByInsert, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
 use protocol::ErrorCode;
@@ -43,8 +44,6 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 const BLOCKED_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum interval between the log messages about those partitions.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
-/// Maximum number of partitions in one request.
-const REQUEST_PARTITIONS_MAX: usize = 10_000;
 /// Versions of OffsetForLeaderEpoch that have a replica ID.
 const VERSIONS: RangeInclusive<i16> = 3..=4;
 
@@ -248,7 +247,7 @@ fn by_broker(recoveries: &[Recovery]) -> BTreeMap<BrokerId, (Arc<Broker>, Vec<Lo
 /// Queries one broker. Returns each valid result with its recovery index.
 async fn ends(mut link: NodeClient, queries: Vec<LogEndQuery>) -> Vec<(usize, LogEndResult)> {
     let mut ends = Vec::new();
-    for queries in queries.chunks(REQUEST_PARTITIONS_MAX) {
+    for queries in queries.chunks(limits().request_partitions) {
         let topics =
             queries.chunk_by(|one, next| one.topic == next.topic).map(|of_topic| OffsetForLeaderTopic {
                 topic: of_topic[0].topic.to_string(),

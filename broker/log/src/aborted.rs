@@ -4,11 +4,9 @@
 //! one entry of 32 bytes for each aborted transaction that has records in its segments. `transaction_index`
 //! stores the entries.
 
+use model::limits::limits;
 use model::{Offset, ProducerId};
 use std::sync::Arc;
-
-/// Entries that an append puts into one chunk.
-const CHUNK_LEN: usize = 1024;
 
 /// One aborted transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,7 +64,7 @@ impl AbortedTransactions {
         let at = self.chunk_of(entry.marker);
         let Some(chunk) = self.chunks().get(at) else {
             let chunks = self.chunks_mut();
-            match chunks.last_mut().filter(|last| last.len() < CHUNK_LEN) {
+            match chunks.last_mut().filter(|last| last.len() < limits().aborted_chunk_entries) {
                 Some(last) => Arc::make_mut(last).push(entry),
                 None => chunks.push(Arc::new(vec![entry])),
             }
@@ -78,8 +76,8 @@ impl AbortedTransactions {
         let chunks = self.chunks_mut();
         let chunk = Arc::make_mut(&mut chunks[at]);
         chunk.insert(position, entry);
-        if chunk.len() > CHUNK_LEN {
-            let upper = chunk.split_off(CHUNK_LEN / 2);
+        if chunk.len() > limits().aborted_chunk_entries {
+            let upper = chunk.split_off(limits().aborted_chunk_entries / 2);
             chunks.insert(at + 1, Arc::new(upper));
         }
         true

@@ -32,7 +32,7 @@ proptest! {
             }
             prop_assert!(before.ended_from(Offset::ZERO).eq(model_before.values()));
             prop_assert!(list.ended_from(Offset::ZERO).eq(model.values()));
-            prop_assert!(list.chunks().iter().all(|chunk| (1..=CHUNK_LEN).contains(&chunk.len())));
+            prop_assert!(list.chunks().iter().all(|chunk| (1..=limits().aborted_chunk_entries).contains(&chunk.len())));
             let overlaps = |known: &&AbortedTransaction| len > 0 && known.marker.0 >= from && known.first.0 < from + len;
             prop_assert!(list.overlapping(Offset(from), Offset(from + len)).eq(model.values().filter(overlaps)));
         }

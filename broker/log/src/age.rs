@@ -13,6 +13,7 @@ use crate::checkpoint::{decode_lines, encode_lines, read_text};
 use crate::read::ReadError;
 use crate::scan::{self, STORED_LIMITS};
 use crate::view::LogView;
+use model::limits::limits;
 use model::{Offset, Timestamp};
 use records::batch::{Compression, TimestampType};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
@@ -22,16 +23,13 @@ use std::ops::ControlFlow;
 /// format.
 const CHECKPOINT: &str = "validated-offset-checkpoint";
 
-/// A smaller log gets no checkpoint: reading it once more costs little.
-const CHECKPOINT_FROM_BYTES: u64 = 16 << 20;
-
 /// The offset from which this release wrote a log of `size` bytes, which ended at `opened_end` when it was
 /// opened.
 ///
 /// The checkpoint carries that offset across restarts. It is not fsynced and errors are ignored: without it,
 /// retention only reads more.
 pub(crate) async fn validated_from<D: Disk>(view: &LogView<D>, opened_end: Offset, size: u64) -> Offset {
-    if size < CHECKPOINT_FROM_BYTES {
+    if size < limits().age_checkpoint_bytes {
         return opened_end;
     }
     let path = view.dir.join(CHECKPOINT);

@@ -73,7 +73,7 @@ fn unreadable_batch_is_as_old_as_its_file() {
 fn checkpoint_keeps_the_validated_offset_across_restarts() {
     let disk = MemoryDisk::default();
     let validated =
-        |log: &TestLog| finish(validated_from(&log.view(), log.opened_end, CHECKPOINT_FROM_BYTES));
+        |log: &TestLog| finish(validated_from(&log.view(), log.opened_end, limits().age_checkpoint_bytes));
     let mut log = open(&disk, point(0));
     for expected in [1, 1, 3] {
         append(zstd(&log, &[(1, 0)], 1), &mut log);

@@ -10,13 +10,11 @@ use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
 use crate::segment::{ActiveSegment, remove_segment};
 use bytes::Bytes;
+use model::limits::limits;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
 use runtime::{AfterWrite, Disk, DiskError, File, FileWrite};
 use std::sync::Arc;
-
-/// Index entries kept in memory before they are written out: 16 MiB of log at the default interval.
-const ENTRIES_IN_MEMORY_MAX: usize = 4096;
 
 /// Smallest offset gap between two segments that is attributed to compaction on the leader. A smaller gap is
 /// corruption.
@@ -133,7 +131,7 @@ impl<D: Disk> Log<D> {
         if self.must_roll(&AppendSummary::new(batches, self.end.0, now)?) {
             return Some(Preparation::Roll);
         }
-        let must_spill = self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX;
+        let must_spill = self.active.indexes.offsets.tail().len() >= limits().index_entries_in_memory;
         let lacks_file = self.active.file.is_none() || self.durability.lacks_active_file;
         (must_spill || self.active.torn || lacks_file || self.is_failed()).then_some(Preparation::Files)
     }
@@ -145,7 +143,7 @@ impl<D: Disk> Log<D> {
         }
         if self.must_roll(summary) {
             self.roll_at(self.base_for(summary)).await?;
-        } else if self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX {
+        } else if self.active.indexes.offsets.tail().len() >= limits().index_entries_in_memory {
             self.spill_indexes().await?;
         }
         self.active_file().await.map(drop)

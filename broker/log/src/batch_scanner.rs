@@ -5,15 +5,13 @@
 
 use crate::old_format;
 use bytes::Bytes;
+use model::limits::limits;
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
 use runtime::{DiskError, File};
 
 /// Sizes of the first and the largest read in bytes. Many scans need only a header or two.
 const CHUNK_LEN: (usize, usize) = (16 << 10, 256 << 10);
-
-/// After it has skipped this many unread bytes of a batch, the scanner reads only the next header.
-const SKIP_MIN: u64 = 32 << 10;
 
 /// The reason why the bytes at a position are not a valid next batch of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -153,8 +151,8 @@ impl<F: File> BatchScanner<F> {
                 return Ok(self.chunk.slice(skip..skip + len));
             }
         }
-        let has_skipped =
-            !self.chunk.is_empty() && position >= self.chunk_at + self.chunk.len() as u64 + SKIP_MIN;
+        let has_skipped = !self.chunk.is_empty()
+            && position >= self.chunk_at + self.chunk.len() as u64 + limits().scanner_skip_bytes;
         let chunk_len = if has_skipped { 0 } else { (4 * self.chunk.len()).clamp(CHUNK_LEN.0, CHUNK_LEN.1) };
         let ahead = len.max(chunk_len).min((self.limit - position) as usize);
         self.chunk = self.file.read_at(position, ahead).await?;

@@ -18,16 +18,11 @@ use crate::names::{FileName, TRANSACTION_INDEX, first_offset};
 use crate::partition_metadata;
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use records::batch::{BatchError, BatchHeader, check_crc, frame};
 use runtime::{Disk, DiskError, Entry, EntryKind, File, OpenMode};
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
-
-/// The copy is fsynced when it has this many unsynced bytes.
-const UNSYNCED_BYTES_MAX: u64 = 16 << 20;
-
-/// The copy is fsynced when it has this many open files.
-const UNSYNCED_FILES_MAX: usize = 8;
 
 /// Why a step has failed. After an error of the source, or a lack of space, a new round may succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -166,7 +161,9 @@ impl<D: Disk> LogCopy<D> {
     /// Copies about `bytes_max` bytes, and returns their number. Returns `None` when the round is complete
     /// and durable.
     pub async fn step(&mut self, bytes_max: usize) -> Result<Option<u64>, LogCopyError> {
-        if self.unsynced_bytes >= UNSYNCED_BYTES_MAX || self.unsynced.len() >= UNSYNCED_FILES_MAX {
+        if self.unsynced_bytes >= limits().move_unsynced_bytes
+            || self.unsynced.len() >= limits().move_unsynced_files
+        {
             self.sync_files().await?;
         }
         let Some(file) = self.planned.front() else {

@@ -14,16 +14,13 @@ use crate::checkpoint::replace;
 use crate::{OpenError, Recovery};
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32c_append};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 
 /// The name of the marker file, which contains a description of the corruption.
 pub(crate) const FILE: &str = "damaged";
-
-/// Bytes per read when searching for the end of a batch. If its length is corrupt, the search may read the
-/// rest of the file.
-const SCAN_LEN: usize = 1 << 20;
 
 /// Durably writes the corruption marker for the log in `dir`.
 pub(crate) async fn write_marker<D: Disk>(disk: &D, dir: &Path, error: &OpenError) -> Result<(), DiskError> {
@@ -61,9 +58,9 @@ pub(crate) async fn is_partial_write<D: Disk>(
     let mut at = position + HEADER_LEN as u64;
     loop {
         // Include the bytes that may be the next batch's header.
-        let bytes = file.read_at(at, SCAN_LEN + HEADER_LEN).await?;
-        let is_last = bytes.len() < SCAN_LEN + HEADER_LEN;
-        let len = if is_last { bytes.len() } else { SCAN_LEN };
+        let bytes = file.read_at(at, limits().batch_end_search_bytes + HEADER_LEN).await?;
+        let is_last = bytes.len() < limits().batch_end_search_bytes + HEADER_LEN;
+        let len = if is_last { bytes.len() } else { limits().batch_end_search_bytes };
         if ends_within(&bytes, len, &mut crc, header.crc) {
             return Ok(false);
         }

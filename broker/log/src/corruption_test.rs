@@ -83,7 +83,7 @@ fn is_partial(bytes: &[u8]) -> bool {
 #[test]
 fn corrupt_length_field_is_detected_by_checksum() {
     let mut builder = BatchBuilder::new(Offset(1), LeaderEpoch(0));
-    builder.push(Timestamp(1), None, Some(&vec![7; SCAN_LEN + 100]));
+    builder.push(Timestamp(1), None, Some(&vec![7; limits().batch_end_search_bytes + 100]));
     // The second batch ends beyond the first read.
     for whole in [batch(1).head, builder.build()] {
         let next = batch(2).head;

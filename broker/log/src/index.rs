@@ -6,11 +6,9 @@
 
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
-
-/// Number of entries per read when searching a file.
-const BLOCK_ENTRIES: u32 = 512;
 
 /// An index entry. Keys strictly increase within a file.
 pub(crate) trait IndexEntry: Copy + Send + Sync + 'static {
@@ -152,7 +150,7 @@ pub(crate) async fn partition_of<F: File, E: IndexEntry>(
     let Some(file) = file.filter(|_| entries > 0) else { return Ok((0, None)) };
     // `below` holds for the entries before `low`, and not for those from `high` on.
     let (mut low, mut high) = (0, entries);
-    while high - low > BLOCK_ENTRIES {
+    while high - low > limits().index_block_entries {
         let middle = low + (high - low) / 2;
         let bytes = file.read_at(u64::from(middle) * E::LEN as u64, E::LEN).await?;
         if bytes.len() < E::LEN {

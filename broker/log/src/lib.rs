@@ -81,8 +81,7 @@ pub use export::{ExportedSegment, SealedSegments};
 pub use inspect::inspect;
 pub use journal::{
     JournalDone, JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReplay, JournalReport,
-    JournalTicket, JournalUpkeep, JournalWriter, OnLoss, Replayed, RestoreError, TICKET_BYTES_MAX,
-    UpkeepDone, inspect_journal,
+    JournalTicket, JournalUpkeep, JournalWriter, OnLoss, Replayed, RestoreError, UpkeepDone, inspect_journal,
 };
 pub use log::Log;
 pub use log_start::{Removal, Removed};

@@ -18,12 +18,10 @@ use crate::segment::remove_segment;
 use crate::segment_list::{self, OldList, PlannedList};
 use crate::{Log, tiered};
 use model::Offset;
+use model::limits::limits;
 use runtime::{Disk, DiskError};
 use std::path::Path;
 use std::sync::Arc;
-
-/// Maximum number of segments per removal. Each needs an fsync, and the log cannot be truncated meanwhile.
-const SEGMENTS_PER_REMOVAL_MAX: usize = 16;
 
 /// The pending deletion of a log's oldest segments.
 #[must_use = "the log stays blocked until the removal is run and finished"]
@@ -130,7 +128,7 @@ impl<D: Disk> Log<D> {
         let deletable = self.sealed.iter().zip(next_bases).take_while(|(_, next_base)| *next_base <= below);
         let deletable: Vec<(Offset, Offset)> = deletable
             .map(|(segment, next_base)| (segment.base, next_base))
-            .take(SEGMENTS_PER_REMOVAL_MAX)
+            .take(limits().removal_segments)
             .collect();
         let first = deletable.last()?.1;
         self.removing = true;

@@ -19,23 +19,10 @@ use crate::segment_reader::SegmentReader;
 use crate::view::LogView;
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
 use runtime::{Disk, DiskError, DiskErrorKind, File, FileRange};
 use std::path::PathBuf;
-
-/// Extra bytes to read for the scan from an index entry to the first batch. At the default index interval
-/// this covers the scan, give or take a batch.
-const SEARCH_LEN: usize = 8 << 10;
-
-/// Largest request that is read together with the scan. A larger one is read afterwards, because the indexed
-/// batch usually precedes the requested data and may be equally large.
-const COMBINED_READ_MAX: usize = 64 << 10;
-
-/// Minimum size of a file range. Below it, copying the bytes costs less than the additional system calls.
-const RANGE_LEN_MIN: usize = 64 << 10;
-
-/// Minimum average size of the batches in a file range, because each header takes a read of its own.
-const RANGE_BATCH_LEN_MIN: usize = 8 << 10;
 
 /// Whole batches.
 #[derive(Debug)]
@@ -176,7 +163,7 @@ impl<D: Disk> Slice<D> {
     /// As [`Slice::read`]. With `prefers_range`, large batches in the page cache are returned as a range of
     /// their file. Unlike bytes in memory, a range changes if the log is truncated.
     pub async fn read_batches(mut self, prefers_range: bool) -> Result<ReadBatches, ReadError> {
-        self.prefers_range = prefers_range && self.max_bytes >= RANGE_LEN_MIN;
+        self.prefers_range = prefers_range && self.max_bytes >= limits().file_range_bytes;
         if self.from >= self.below || (self.max_bytes == 0 && !self.at_least_one) {
             return Ok(NO_BATCHES);
         }
@@ -258,7 +245,11 @@ impl<D: Disk> Slice<D> {
 
     /// The size of the read that searches for the first batch.
     fn search_len(&self) -> usize {
-        if self.max_bytes <= COMBINED_READ_MAX { self.max_bytes + SEARCH_LEN } else { SEARCH_LEN }
+        if self.max_bytes <= limits().combined_read_bytes {
+            self.max_bytes + limits().read_search_bytes
+        } else {
+            limits().read_search_bytes
+        }
     }
 
     /// Skips the batches below `from`, then takes as many as the bounds allow. `start` is the offset at the
@@ -284,7 +275,8 @@ impl<D: Disk> Slice<D> {
                 // The window ends within the header, or the file was truncated meanwhile. The batch after a
                 // large one is usually the requested one, so read the full amount.
                 Err(BatchError::Truncated { .. }) => {
-                    let all = if self.prefers_range { 0 } else { self.max_bytes }.saturating_add(SEARCH_LEN);
+                    let all = if self.prefers_range { 0 } else { self.max_bytes }
+                        .saturating_add(limits().read_search_bytes);
                     if window.advance(all).await? {
                         continue;
                     }
@@ -407,7 +399,7 @@ impl<D: Disk> Slice<D> {
     ) -> Result<Option<ReadBatches>, DiskError> {
         let mut batches = 1;
         while run.len + HEADER_LEN <= len {
-            if run.len < batches * RANGE_BATCH_LEN_MIN {
+            if run.len < batches * (limits().file_range_bytes / 8) {
                 return Ok(None);
             }
             let bytes = window.file.read_at(window.position() + run.len as u64, HEADER_LEN).await?;
@@ -419,7 +411,7 @@ impl<D: Disk> Slice<D> {
             batches += 1;
         }
         let (end, to) = self.confirmed(window, run, range).await?;
-        if end < RANGE_LEN_MIN {
+        if end < limits().file_range_bytes {
             return Ok(None);
         }
         Ok(window.file.cached_range(window.position(), end).await.map(|range| ReadBatches::Range(range, to)))

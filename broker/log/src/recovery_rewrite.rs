@@ -11,13 +11,12 @@ use crate::staged_files::StagedFiles;
 use crate::temp_segment::temp_path;
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 
-/// Size of one write in bytes.
-const WRITE_LEN: usize = 1 << 20;
-/// Maximum number of unsynced bytes. A copy-on-write file system needs this much free space.
-const UNSYNCED_MAX: u64 = 32 << 20;
+/// Full writes between two fsyncs. A copy-on-write file system needs this much free space.
+const UNSYNCED_WRITES: u64 = 32;
 
 /// Writes consecutive batches of a segment again.
 pub(crate) struct SegmentRewrite<F> {
@@ -37,10 +36,10 @@ impl<F: File> SegmentRewrite<F> {
     /// Adds the verified batch at `position`. These bytes are written and not a second read, because the
     /// kernel may evict the pages at any time.
     pub(crate) async fn push(&mut self, position: u64, batch: &[u8]) -> Result<(), DiskError> {
-        if self.buffer.len() >= WRITE_LEN {
+        if self.buffer.len() >= limits().rewrite_bytes {
             self.flush().await?;
         }
-        if self.written - self.synced >= UNSYNCED_MAX {
+        if self.written - self.synced >= UNSYNCED_WRITES * limits().rewrite_bytes as u64 {
             self.file.sync().await.map_err(non_retriable)?;
             self.synced = self.written;
         }

@@ -18,13 +18,12 @@ use crate::segment_list::format::SegmentList;
 use crate::segment_list::{self, OldList};
 use crate::{Log, OpenError, PartitionName, Recovery, RenameReason, corruption, journal, partition_metadata};
 use bytes::Bytes;
+use model::limits::limits;
 use model::{EpochEnd, LeaderEpoch, Offset, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// Bytes per read and write in the copy of a segment's end.
-const COPY_LEN: u64 = 1 << 20;
 /// Bytes per read around an unreadable sector.
 const BLOCK_LEN: u64 = 4096;
 
@@ -508,10 +507,12 @@ pub(crate) async fn copy<D: Disk>(
     let target = disk.open(to, OpenMode::CreateNew).await?;
     let (mut at, mut unreadable_until) = (range.start, 0);
     while at < range.end {
-        let step = if at < unreadable_until { BLOCK_LEN } else { COPY_LEN };
+        let step = if at < unreadable_until { BLOCK_LEN } else { limits().set_aside_copy_bytes };
         let len = ((at + 1).next_multiple_of(step).min(range.end) - at) as usize;
         let bytes = match source.read_at(at, len).await {
-            Err(error) if error.kind == DiskErrorKind::Unreadable && step == COPY_LEN => {
+            Err(error)
+                if error.kind == DiskErrorKind::Unreadable && step == limits().set_aside_copy_bytes =>
+            {
                 unreadable_until = at + len as u64;
                 continue;
             }

@@ -2,12 +2,9 @@
 //! ones.
 
 use crate::checkpoint::non_retriable;
+use model::limits::limits;
 use runtime::{Disk, DiskError};
 use std::path::{Path, PathBuf};
-
-/// Maximum number of staged files, which bounds the file descriptors that opening a log uses. On a slow disk,
-/// fsyncing a few files takes little longer than fsyncing one.
-const FILES_MAX: usize = 8;
 
 /// Files that are written but not yet fsynced or renamed.
 ///
@@ -34,7 +31,7 @@ impl<'a, D: Disk> StagedFiles<'a, D> {
     /// Stages a fully written file at `from`, to be renamed to `to`.
     pub(crate) async fn add(&mut self, file: D::File, from: PathBuf, to: PathBuf) -> Result<(), DiskError> {
         self.written.push(StagedFile { file, from, to });
-        if self.written.len() == FILES_MAX { self.finish().await } else { Ok(()) }
+        if self.written.len() == limits().staged_files { self.finish().await } else { Ok(()) }
     }
 
     /// Fsyncs and durably renames the staged files.

@@ -22,14 +22,11 @@ use crate::recovery::snapshot::{self, SnapshotJob, SnapshotState};
 use crate::write_buffer::WriteTicket;
 use bytes::Bytes;
 use futures_util::future::join_all;
+use model::limits::limits;
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{AfterWrite, Disk, DiskError, File, FileWrite};
 use std::path::Path;
 use std::sync::Arc;
-
-/// Maximum number of directories, epoch checkpoints, indexes and snapshots that are synced concurrently. Each
-/// of their logs waits for the device several times.
-const CONCURRENT_FILES_MAX: usize = 16;
 
 /// Tracks which parts of a log are durable.
 pub(crate) struct Durability<D: Disk> {
@@ -380,7 +377,7 @@ pub async fn group_commit<D: Disk>(
     while tickets.peek().is_some() {
         // Few tickets need more work, except after a broker failure, when every partition with a new leader
         // starts an epoch.
-        let (mut chunk, mut left) = (Vec::new(), CONCURRENT_FILES_MAX);
+        let (mut chunk, mut left) = (Vec::new(), limits().concurrent_syncs);
         while let Some(ticket) = tickets.next_if(|ticket| ticket.descriptors() <= left) {
             left -= ticket.descriptors();
             chunk.push(ticket);
@@ -426,7 +423,7 @@ async fn write_and_sync<D: Disk>(disk: &D, tickets: &mut [SyncTicket<D>]) -> Res
 /// The number of files that [`group_commit`] opens at a time for these tickets.
 pub fn group_commit_descriptors<D: Disk>(tickets: &[SyncTicket<D>]) -> usize {
     let unfinished = tickets.iter().filter(|ticket| !ticket.is_done());
-    unfinished.map(SyncTicket::descriptors).sum::<usize>().min(CONCURRENT_FILES_MAX)
+    unfinished.map(SyncTicket::descriptors).sum::<usize>().min(limits().concurrent_syncs)
 }
 
 impl<D: Disk> Log<D> {

@@ -8,18 +8,17 @@ use crate::segment::{Indexes, remove_files};
 use crate::swap::NewSegment;
 use crate::view::LogView;
 use bytes::Bytes;
+use model::limits::limits;
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{Attributes, BatchHeader};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// Size of one write in bytes.
-const WRITE_LEN: usize = 1 << 20;
 /// Size of a page of the page cache in bytes.
 const PAGE_LEN: u64 = 4096;
-/// Maximum number of unsynced bytes. More would delay the fsyncs of other files.
-const UNSYNCED_MAX: u64 = 32 << 20;
+/// Full writes between two fsyncs. More would delay the fsyncs of other files.
+const UNSYNCED_WRITES: u64 = 32;
 
 /// A new segment's batches, and its indexes in memory.
 pub(crate) struct TempSegment<D: Disk> {
@@ -55,14 +54,14 @@ impl<D: Disk> TempSegment<D> {
     ) -> Result<(), DiskError> {
         self.indexes.add_batch(header, self.size(), config);
         self.buffer.extend_from_slice(batch);
-        if self.buffer.len() >= WRITE_LEN {
+        if self.buffer.len() >= limits().rewrite_bytes {
             let from = self.written;
             self.flush().await?;
             // Otherwise the fsync sends all pages at once, and other files' fsyncs wait behind them. The next
             // write changes the last, partial page.
             self.file.start_writeback(from - from % PAGE_LEN..self.written - self.written % PAGE_LEN).await;
         }
-        if self.written - self.synced >= UNSYNCED_MAX {
+        if self.written - self.synced >= UNSYNCED_WRITES * limits().rewrite_bytes as u64 {
             self.file.sync().await.map_err(non_retriable)?;
             self.synced = self.written;
         }

@@ -13,6 +13,7 @@ use crate::aborted::{AbortedTransaction, AbortedTransactions};
 use crate::checkpoint::{non_retriable, replace};
 use crate::names::{self, segment_file};
 use bytes::{Buf, BufMut, Bytes};
+use model::limits::limits;
 use model::{Offset, ProducerId};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,9 +22,6 @@ use std::path::Path;
 
 /// Bytes of an entry: the version (int16, 0), then the four fields of [`AbortedTransaction`] (int64 each).
 const ENTRY_LEN: usize = 34;
-
-/// The most bytes of a file that one call reads. Its length may be corrupt, so it sizes no buffer.
-const READ_BYTES_MAX: usize = ENTRY_LEN << 15;
 
 /// A range that contains every marker.
 const ALL: Range<Offset> = Offset::ZERO..Offset(i64::MAX);
@@ -255,8 +253,9 @@ async fn read<D: Disk>(
     let entries = async {
         let file = disk.open(&segment_file(dir, base, names::TRANSACTION_INDEX), OpenMode::Read).await?;
         let (len, mut entries) = (file.len().await?, Vec::new());
-        for from in (0..len).step_by(READ_BYTES_MAX) {
-            let content = file.read_at(from, (len - from).min(READ_BYTES_MAX as u64) as usize).await?;
+        let step = ENTRY_LEN * limits().transaction_index_read_entries;
+        for from in (0..len).step_by(step) {
+            let content = file.read_at(from, (len - from).min(step as u64) as usize).await?;
             let Some(more) = decode_after(entries, &content) else { return Ok(None) };
             entries = more;
         }

@@ -167,10 +167,13 @@ fn malformed_file_is_rebuilt() {
 fn file_that_ends_with_many_zeros_is_rebuilt_without_reading_them() {
     let (disk, file) = (closed(), path(4, ".txnindex"));
     let intact = disk.content(&file).unwrap();
-    disk.put(&file, &[intact.clone(), vec![0; 8 * READ_BYTES_MAX]].concat());
+    disk.put(
+        &file,
+        &[intact.clone(), vec![0; 8 * (ENTRY_LEN * limits().transaction_index_read_entries)]].concat(),
+    );
     let before = disk.bytes_read();
     assert_eq!(listed(&open(&disk, CLEAN), 0, 9), ABORTED);
-    assert!(disk.bytes_read() - before < 4 * READ_BYTES_MAX as u64);
+    assert!(disk.bytes_read() - before < 4 * (ENTRY_LEN * limits().transaction_index_read_entries) as u64);
     assert_eq!(disk.content(&file).unwrap(), intact);
 }
 
@@ -182,7 +185,7 @@ fn file_that_takes_several_reads_has_all_its_entries() {
         marker: Offset(2 * at + 1),
         last_stable: Offset(2 * at + 2),
     };
-    let entries = Vec::from_iter((0..=(READ_BYTES_MAX / ENTRY_LEN) as i64).map(entry));
+    let entries = Vec::from_iter((0..=limits().transaction_index_read_entries as i64).map(entry));
     let disk = closed();
     disk.put(path(0, ".txnindex"), &encode(entries.iter()));
     assert_eq!(finish(read(&disk, Path::new("t-0"), Offset(0))).unwrap(), Some(entries));

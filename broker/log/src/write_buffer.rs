@@ -12,14 +12,12 @@ use crate::checkpoint::non_retriable;
 use crate::{AppendError, Log};
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use runtime::{AfterWrite, Disk, DiskError, File, FileWrite};
 use std::sync::Arc;
 
 /// Writeback ends at a multiple of this, because the next append would change a partial page again.
 const PAGE: u64 = 4096;
-
-/// Maximum bytes of one writeback. A truncation or a removal of the log waits for it.
-const WRITEBACK_BYTES_MAX: u64 = 4 << 20;
 
 /// The memory of a buffered piece apart from its bytes: its slot, its reference count and their allocations.
 const PIECE_OVERHEAD: u64 = 128;
@@ -134,7 +132,7 @@ impl<D: Disk> Log<D> {
     /// do, or if another such write is outstanding. The log must not be truncated or reset before its end.
     pub fn begin_write(&mut self, writes_back: bool) -> Option<(FileWrite<D::File>, WriteTicket)> {
         let from = self.written_back();
-        let pages = from..(self.active.size - self.active.size % PAGE).min(from + WRITEBACK_BYTES_MAX);
+        let pages = from..(self.active.size - self.active.size % PAGE).min(from + limits().writeback_bytes);
         let writes_back = writes_back && self.dirty_bytes() > 0 && !pages.is_empty();
         if self.buffer.is_writing || self.is_failed() || (self.buffer.pieces.is_none() && !writes_back) {
             return None;

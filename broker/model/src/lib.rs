@@ -8,6 +8,7 @@ pub mod config;
 mod epochs;
 mod history;
 mod ids;
+pub mod limits;
 mod offsets;
 mod retention_clock;
 pub mod security;

@@ -8,13 +8,12 @@ use crate::cache::Part;
 use crate::requests::Requests;
 use crate::{RemoteError, RemoteStore, key_of};
 use bytes::Bytes;
+use model::limits::limits;
 use records::batch::crc32c;
 use runtime::Runtime;
 use runtime::store::{ObjectKey, ObjectRange, StoreErrorKind};
 use std::ops::Range;
-use tiering::{
-    CHUNK_BYTES, IndexKind, Layout, Manifest, ManifestError, Object, RemoteSegment, TopicPartition,
-};
+use tiering::{IndexKind, Layout, Manifest, ManifestError, Object, RemoteSegment, TopicPartition};
 use tokio::sync::oneshot;
 
 /// The limit of a manifest or an index. A producer snapshot of this size has five million producers.
@@ -156,8 +155,8 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
     }
 
     fn chunk_range(&self, number: u32) -> Range<u64> {
-        let from = u64::from(number) * CHUNK_BYTES as u64;
-        from..(from + CHUNK_BYTES as u64).min(self.segment.bytes.into())
+        let from = u64::from(number) * limits().remote_chunk_bytes as u64;
+        from..(from + limits().remote_chunk_bytes as u64).min(self.segment.bytes.into())
     }
 
     fn load(&self, object: Object, range: Option<Range<u64>>, check: Check) -> Load<R> {
@@ -199,17 +198,22 @@ impl<R: Runtime> Load<R> {
             return Err(requests.corrupt(key, "it has a wrong size"));
         }
         // The store may have used a buffer of a chunk's size, and the cache counts only the length.
-        self.checked(if bytes.len() < CHUNK_BYTES / 2 { Bytes::copy_from_slice(&bytes) } else { bytes }).await
+        self.checked(if bytes.len() < limits().remote_chunk_bytes / 2 {
+            Bytes::copy_from_slice(&bytes)
+        } else {
+            bytes
+        })
+        .await
     }
 
     /// Reads a chunk together with the next one, which has the range `next`, and sends that to its own load.
     async fn run_with(self, next: Range<u64>, sender: oneshot::Sender<Bytes>) -> Result<Bytes, RemoteError> {
-        let both = next.start - CHUNK_BYTES as u64..next.end;
+        let both = next.start - limits().remote_chunk_bytes as u64..next.end;
         let ObjectRange { mut bytes, len } = self.requests.get(&self.key, both).await?;
         if len < next.end {
             return Err(self.requests.corrupt(&self.key, "it has a wrong size"));
         }
-        let _ = sender.send(bytes.split_off(CHUNK_BYTES));
+        let _ = sender.send(bytes.split_off(limits().remote_chunk_bytes));
         self.checked(bytes).await
     }
 

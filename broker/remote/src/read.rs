@@ -6,17 +6,16 @@ use crate::requests::reread;
 use crate::scan::{Loads, Scanner};
 use crate::{RemoteError, RemoteStore, key_of};
 use bytes::Bytes;
+use model::limits::limits;
 use model::{EpochStart, LeaderEpoch, Offset, Timestamp, Uuid};
 use records::batch::{BatchError, records};
 use runtime::Runtime;
 use std::ops::{Range, RangeInclusive};
 use tiering::{
-    Abort, CHUNK_BYTES, IndexKind, Layout, Object, Piece, RemoteSegment, TopicPartition, decode_aborts,
-    decode_epochs, time_entry_below,
+    Abort, IndexKind, Layout, Object, Piece, RemoteSegment, TopicPartition, decode_aborts, decode_epochs,
+    time_entry_below,
 };
 
-/// A read of fewer bytes is copied, which costs little, and keeps no chunk in memory.
-const SHARED_BYTES_MIN: usize = 64 << 10;
 /// The chunks that a search prefetches when it has to read the rest of a segment.
 const SEARCH_AHEAD: u32 = 4;
 
@@ -109,14 +108,15 @@ impl<R: Runtime> RemoteStore<R> {
             LastRead { partition: partition_key, segment, places, earlier_reads, at: rt.now() },
         );
         // The prefetched range moves with each chunk, and grows with each of the first reads.
-        let chunk = (end.position - 1) / CHUNK_BYTES;
-        let has_moved = first.position <= chunk * CHUNK_BYTES || earlier_reads <= open.ahead;
+        let chunk = (end.position - 1) / limits().remote_chunk_bytes;
+        let has_moved = first.position <= chunk * limits().remote_chunk_bytes || earlier_reads <= open.ahead;
         let ahead = if has_moved {
             (chunk as u32 + 1 + open.ahead).saturating_sub(piece.segment.chunks())
         } else {
             0
         };
-        let slices = scanner.slices(first.position..end.position).filter(|_| len >= SHARED_BYTES_MIN);
+        let slices =
+            scanner.slices(first.position..end.position).filter(|_| len >= limits().remote_shared_bytes);
         let shared = slices.and_then(|all| all.into_iter().map(|it| self.cache.share(it)).collect());
         let batches = shared.unwrap_or_else(|| vec![batches.concat().into()]);
         Ok(RemoteRecords { batches, is_oversized, positions: first.position..end.position, next, ahead })
@@ -129,14 +129,16 @@ impl<R: Runtime> RemoteStore<R> {
 
     /// The chunks that the cache holds beside the manifests and the indexes.
     fn cached_chunks(&self) -> usize {
-        self.settings.cache_bytes / CHUNK_BYTES * 7 / 8
+        self.settings.cache_bytes / limits().remote_chunk_bytes * 7 / 8
     }
 
     /// The prefetch grows as a reader continues, up to its share of the cache. A chunk that the cache drops
     /// before its use would be read twice.
     fn chunks_ahead(&self, history: History, bytes_max: usize) -> u32 {
         let History { earlier_reads, others, is_crowded: false, .. } = history else { return 0 };
-        let wanted = (earlier_reads as usize).saturating_mul(2).saturating_add(bytes_max / CHUNK_BYTES);
+        let wanted = (earlier_reads as usize)
+            .saturating_mul(2)
+            .saturating_add(bytes_max / limits().remote_chunk_bytes);
         let share = self.cached_chunks() / (others + 1);
         // The share includes the current chunk, and the second one of the last request.
         wanted.min(share.saturating_sub(2)).min(self.settings.prefetch_chunks as usize) as u32
@@ -263,7 +265,8 @@ async fn begin_scan<'a, R: Runtime>(
 ) -> Result<Scanner<'a, R>, RemoteError> {
     // The cache would drop a chunk before its reader has all of it, or it has done so already.
     let is_lost = |it: Place| {
-        !it.position.is_multiple_of(CHUNK_BYTES) && !open.has_chunk((it.position / CHUNK_BYTES) as u32)
+        !it.position.is_multiple_of(limits().remote_chunk_bytes)
+            && !open.has_chunk((it.position / limits().remote_chunk_bytes) as u32)
     };
     let needs_spans = history.is_crowded || history.place.is_some_and(is_lost);
     let loads = if needs_spans { Loads::Spans(bytes_max) } else { Loads::Chunks };

@@ -4,12 +4,13 @@
 //! A reader's prefetch grows by two chunks with each read, up to 16, and continues into the next segments.
 //! The active readers share the cache equally. In a bucket, one request prefetches two chunks.
 
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use sync::Locked;
-use tiering::{CHUNK_BYTES, Piece};
+use tiering::Piece;
 
 /// At this limit, the reader with the oldest read is forgotten.
 const READERS_MAX: usize = 16_384;
@@ -133,7 +134,9 @@ impl State {
             Some((own, ..)) => number > own || (it.earlier_reads > 0 && now < it.at + GONE),
             None => now < it.at + GONE,
         };
-        let chunk_of = |it: &LastRead| (it.segment, it.places.map(|[_, next]| next.position / CHUNK_BYTES));
+        let chunk_of = |it: &LastRead| {
+            (it.segment, it.places.map(|[_, next]| next.position / limits().remote_chunk_bytes))
+        };
         let chunks = BTreeSet::from_iter(latest.filter(competes).map(|(_, it)| chunk_of(it)));
         let is_crowded = chunks.len() >= room;
         let Some((_, last, [first, next])) = last else {

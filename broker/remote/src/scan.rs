@@ -16,14 +16,12 @@ use crate::RemoteError;
 use crate::objects::OpenSegment;
 use crate::readers::Place;
 use bytes::{Bytes, BytesMut};
+use model::limits::limits;
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchHeader, HEADER_LEN, check_crc};
 use runtime::Runtime;
 use std::ops::Range;
-use tiering::{CHUNK_BYTES, IndexKind, Object, index_entry_below};
-
-/// The shortest span, unless its chunk ends earlier.
-const SPAN_BYTES_MIN: usize = 64 << 10;
+use tiering::{IndexKind, Object, index_entry_below};
 
 /// What a scan loads of a chunk that is not in the cache.
 #[derive(Clone, Copy)]
@@ -204,16 +202,20 @@ impl<'a, R: Runtime> Scanner<'a, R> {
 
     /// Reads the part with a position of the batch or the header at `needed`.
     async fn load(&mut self, position: usize, needed: Range<usize>) -> Result<(usize, Bytes), RemoteError> {
-        let (number, start) = ((position / CHUNK_BYTES) as u32, position - position % CHUNK_BYTES);
-        let chunk = start..(start + CHUNK_BYTES).min(self.open.segment.bytes as usize);
-        if let Some(goal) = self.goal.filter(|_| chunk.len() > SPAN_BYTES_MIN && !self.open.has_chunk(number))
+        let (number, start) = (
+            (position / limits().remote_chunk_bytes) as u32,
+            position - position % limits().remote_chunk_bytes,
+        );
+        let chunk = start..(start + limits().remote_chunk_bytes).min(self.open.segment.bytes as usize);
+        if let Some(goal) =
+            self.goal.filter(|_| chunk.len() > limits().remote_span_bytes && !self.open.has_chunk(number))
         {
             let mut len = goal.min(chunk.end).max(needed.end) - needed.start;
             // The following batches probably have this size too, and the rest of one would wait in the cache.
-            if needed.len() > SPAN_BYTES_MIN {
+            if needed.len() > limits().remote_span_bytes {
                 len -= len % needed.len();
             }
-            let end = (needed.start + len + HEADER_LEN).max(position + SPAN_BYTES_MIN);
+            let end = (needed.start + len + HEADER_LEN).max(position + limits().remote_span_bytes);
             let span = position..end.min(chunk.end);
             if span != chunk {
                 self.has_span = true;

@@ -8,6 +8,7 @@
 use crate::budget::OPERATION_BYTES;
 use crate::scheduler::JournalStatus;
 use model::Instant;
+use model::limits::limits;
 use model::time::Duration;
 
 /// The period over which rates are counted.
@@ -18,17 +19,14 @@ const BUSY_WINDOWS: u32 = 2;
 const BYTES_PER_APPEND: u64 = 64 << 10;
 /// The least time that a segment's fsync counts as, so that the fsyncs on a fast disk take little of the CPU.
 const SYNC_TIME_MIN: Duration = Duration::from_millis(1);
-/// The least waiting bytes with which a log starts to bypass the journal.
-const BYPASS_BYTES_MIN: u64 = 64 << 10;
-/// A log returns to the journal after an fsync that is smaller than that limit by this factor.
+/// A log returns to the journal after an fsync that is smaller than its limit for a bypass by this factor.
 const RETURN_FACTOR: u64 = 5;
-/// A log's waiting bytes must also exceed what this many bytes per second amount to during one fsync. A
-/// client with few requests in flight would otherwise be slowed by the longer fsync of a segment.
-const BYPASS_RATE_MIN: u64 = 64 << 20;
-/// While bandwidth is short, a log bypasses the journal with the first number of waiting bytes, and returns
-/// when its fsyncs have less than the second on average. Smaller ones would use up the device's operations:
-/// on XFS an fsync takes about two, even in a group commit.
-const BANDWIDTH_BYTES: (u64, u64) = (BYPASS_BYTES_MIN, OPERATION_BYTES);
+/// The lowest rate that this limit assumes, in `Limits::journal_bypass_bytes` per second. A client with few
+/// requests in flight would otherwise be slowed by the longer fsync of a segment.
+const BYPASS_RATE_MIN: u64 = 1024;
+/// While bandwidth is short, a log returns when its fsyncs have fewer bytes than this on average. Smaller
+/// ones would use up the device's operations: on XFS an fsync takes about two, even in a group commit.
+const BANDWIDTH_RETURN_BYTES: u64 = OPERATION_BYTES;
 /// The bytes in a window below which a shard is not the cause of a lack of bandwidth.
 const BULK_BYTES_MIN: u64 = 1 << 20;
 
@@ -91,10 +89,11 @@ impl Load {
 
     /// Whether a log with this many bytes waiting should bypass the journal.
     pub(crate) fn start_bypass(&self, waiting: u64, journal: &JournalStatus) -> Option<Bypass> {
-        if journal.lacks_bandwidth && self.has_bulk() && waiting >= BANDWIDTH_BYTES.0 {
-            Some(Bypass::Bandwidth { mean_bytes: BANDWIDTH_BYTES.0 })
+        let bytes_min = limits().journal_bypass_bytes;
+        if journal.lacks_bandwidth && self.has_bulk() && waiting >= bytes_min {
+            Some(Bypass::Bandwidth { mean_bytes: bytes_min })
         } else {
-            (self.is_busy() && waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes(journal))
+            (self.is_busy() && waiting > bytes_min && waiting > self.bypass_bytes(journal))
                 .then_some(Bypass::LargeBacklog)
         }
     }
@@ -113,7 +112,7 @@ impl Load {
             Bypass::Bandwidth { mean_bytes } => {
                 // The first fsync also covers all that the journal has made durable.
                 let mean_bytes = (mean_bytes * 7 + synced.min(2 * OPERATION_BYTES)) / 8;
-                (self.has_bulk() && mean_bytes >= BANDWIDTH_BYTES.1)
+                (self.has_bulk() && mean_bytes >= BANDWIDTH_RETURN_BYTES)
                     .then_some(Bypass::Bandwidth { mean_bytes })
             }
         }
@@ -122,8 +121,10 @@ impl Load {
     /// The bytes that all shards append during one fsync of a segment, which writes the inode too.
     fn bypass_bytes(&self, journal: &JournalStatus) -> u64 {
         let sync_time = (2 * journal.latency).max(SYNC_TIME_MIN);
-        let rate = u128::from((self.bytes.0.max(self.bytes.1) * self.shards).max(BYPASS_RATE_MIN));
-        ((rate * sync_time.as_nanos() / WINDOW.as_nanos()) as u64).max(BYPASS_BYTES_MIN)
+        let bytes_min = limits().journal_bypass_bytes;
+        let rate =
+            u128::from((self.bytes.0.max(self.bytes.1) * self.shards).max(BYPASS_RATE_MIN * bytes_min));
+        ((rate * sync_time.as_nanos() / WINDOW.as_nanos()) as u64).max(bytes_min)
     }
 }
 

@@ -29,7 +29,7 @@ fn five_small_batches_bypass_the_journal_of_a_volume_only_if_it_lacks_bandwidth(
     run(&mut load, Instant(0), 3, 1000, 16_384);
     assert_eq!(
         [false, true].map(|lacks| load.start_bypass(5 * 16_384, &journal(1000, lacks))),
-        [None, Some(Bypass::Bandwidth { mean_bytes: BYPASS_BYTES_MIN })]
+        [None, Some(Bypass::Bandwidth { mean_bytes: limits().journal_bypass_bytes })]
     );
 }
 

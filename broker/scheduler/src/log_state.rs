@@ -2,9 +2,8 @@
 
 use crate::load::Bypass;
 use model::Instant;
+use model::limits::limits;
 
-/// The dirty bytes from which a log does not wait for its turn.
-const LARGE_BYTES: u64 = 512 << 10;
 /// The unit of writeback. A log with fewer dirty bytes needs no turn.
 const PAGE: u64 = 4096;
 
@@ -168,7 +167,11 @@ impl LogState {
         // An fsync writes the same bytes as a background write.
         let can_write = !self.uses_files();
         set(Queue::Dirty, can_write && self.needs_turn(), Some(self.dirty_since));
-        set(Queue::LargeDirty, can_write && self.usage.dirty_bytes >= LARGE_BYTES, Some(self.dirty_since));
+        set(
+            Queue::LargeDirty,
+            can_write && self.usage.dirty_bytes >= limits().large_dirty_bytes,
+            Some(self.dirty_since),
+        );
         set(Queue::Buffered, can_write && self.usage.buffer_memory > 0, Some(self.buffered_since));
 
         match self.snapshot {

@@ -7,13 +7,12 @@
 
 use crate::log_state::{Queue, Snapshot};
 use crate::table::LogTable;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 
 /// The time without appends after which a shard is idle.
 const IDLE_AFTER: Duration = Duration::from_millis(500);
-/// The snapshots that a shard prepares at a time. Their files are fsynced concurrently.
-const GROUP_MAX: usize = 5;
 
 /// The times of a shard's snapshots.
 #[derive(Debug)]
@@ -85,7 +84,7 @@ impl Snapshots {
 }
 
 fn has_room(logs: &LogTable) -> bool {
-    logs.len(Queue::PreparingSnapshot) < GROUP_MAX
+    logs.len(Queue::PreparingSnapshot) < limits().snapshot_group_logs
 }
 
 #[cfg(test)]

@@ -1,8 +1,9 @@
 //! Decides which logs go to the journal, and which join a group commit.
 //!
-//! A log's segments are fsynced once the journal has grown by [`BYTES_PER_LOG`] for each pinning log, within
-//! limits. So the number of fsyncs per gigabyte does not grow with the partitions until the journal is half
-//! full, and a broker with few busy partitions keeps its journal, and its recovery, short.
+//! A log's segments are fsynced once the journal has grown by `Limits::journal_bytes_per_log` for each
+//! pinning log, within limits. So the number of fsyncs per gigabyte does not grow with the partitions until
+//! the journal is half full, and a broker with few busy partitions keeps its journal, and its recovery,
+//! short.
 //!
 //! Many logs become due at once. Their fsyncs are spread over time, unless the journal needs its files back.
 
@@ -10,12 +11,11 @@ use crate::log_state::{Priority, Queue, Uncovered};
 use crate::pace::Pace;
 use crate::scheduler::{JOURNAL_FILES, JournalStatus, Logs, Settings};
 use crate::table::LogTable;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use std::collections::VecDeque;
 
-/// Journal bytes for which one fsync of a segment is worth its cost.
-const BYTES_PER_LOG: u64 = 1 << 20;
 /// The limits of the number of files that a log may pin.
 const PINNED_FILES: (u64, u64) = (JOURNAL_FILES / 16, JOURNAL_FILES / 2);
 /// Maximum time for which a log pins a file.
@@ -24,12 +24,6 @@ const PIN_AGE_MAX: Duration = Duration::from_secs(60);
 const RELEASE_PERIOD: Duration = Duration::from_secs(10);
 /// The files by which the journal may grow while a due log waits for its fsync.
 const RELEASE_FILES: u64 = JOURNAL_FILES / 8;
-/// Bytes of a shard's outstanding tickets beyond which appends use a group commit.
-const OUTSTANDING_BYTES_MAX: usize = 16 << 20;
-/// Maximum logs in a background group commit. One of them may need an urgent fsync next.
-const BACKGROUND_LOGS_MAX: usize = 16;
-/// Maximum logs in a group commit of sealed segments, which keeps its descriptors for long.
-const SEALED_LOGS_MAX: usize = 4;
 
 /// How a log's fsync has ended, unless it has failed the log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,7 +89,7 @@ impl Syncs {
                 self.begin_sync(logs, key, Priority::Urgent, now, work);
             }
         }
-        let mut room = if self.is_running(Priority::Sealed) { 0 } else { SEALED_LOGS_MAX };
+        let mut room = if self.is_running(Priority::Sealed) { 0 } else { limits().sealed_sync_logs };
         while room > 0
             && let Some((_, key)) = logs.first(Queue::SealedSync)
         {
@@ -112,7 +106,7 @@ impl Syncs {
         }
         let before = self.outstanding_bytes;
         while let Some((_, key)) = logs.first(Queue::Journal) {
-            let has_room = self.outstanding_bytes < OUTSTANDING_BYTES_MAX;
+            let has_room = self.outstanding_bytes < limits().outstanding_ticket_bytes;
             let bytes = has_room.then(|| work.begin_journal(key)).flatten();
             assert_ne!(bytes, Some(0), "{key} has an empty ticket");
             self.outstanding_bytes += bytes.unwrap_or(0);
@@ -125,7 +119,7 @@ impl Syncs {
 
     fn start_background(&mut self, logs: &mut LogTable, now: Instant, work: &mut dyn Logs) {
         let mut count = 0;
-        while count < BACKGROUND_LOGS_MAX
+        while count < limits().background_sync_logs
             && let Some((_, key)) = logs.first(Queue::BackgroundSync)
         {
             let state = logs.get(key).expect("it is queued");
@@ -164,7 +158,9 @@ impl Syncs {
 
     /// The number of the oldest file that a log may go on pinning.
     fn old_below(&self, logs: &LogTable) -> u64 {
-        let bytes = logs.len(Queue::Pinning) as u64 * u64::from(self.settings.shards) * BYTES_PER_LOG;
+        let bytes = logs.len(Queue::Pinning) as u64
+            * u64::from(self.settings.shards)
+            * limits().journal_bytes_per_log;
         let files = bytes / self.settings.journal_file_bytes.max(1);
         self.status.next_file.saturating_sub(files.clamp(PINNED_FILES.0, PINNED_FILES.1))
     }

@@ -14,6 +14,7 @@ use crate::pace::Pace;
 use crate::scheduler::{Logs, Settings};
 use crate::table::LogTable;
 use model::Instant;
+use model::limits::limits;
 use model::time::Duration;
 
 /// The time for which a log collects appends before its turn.
@@ -22,8 +23,6 @@ const AGE_MIN: Duration = Duration::from_millis(100);
 const LOGS_PER_TICK: usize = 8;
 /// The time in which every dirty log has its turn.
 const PERIOD_MAX: Duration = Duration::from_secs(10);
-/// The writes take no further logs once they have this many bytes.
-const GROUP_BYTES: u64 = 4 << 20;
 /// Appends are buffered only while the disk has this many times the size of all buffers free. A buffered
 /// append cannot be rejected any more.
 const FREE_FACTOR: u64 = 16;
@@ -118,14 +117,16 @@ impl Writes {
         let mut group = Group { logs, work, now, count: 0, bytes: 0, memory: 0 };
         if now >= self.turns.next() {
             let due = group.logs.iter(Queue::Dirty).take_while(|(since, _)| *since + AGE_MIN <= now).count();
-            group.add(Queue::Dirty, self.turns.take(due, now), |group| group.bytes < GROUP_BYTES);
+            group.add(Queue::Dirty, self.turns.take(due, now), |group| {
+                group.bytes < limits().write_group_bytes
+            });
         }
         // On a full disk each attempt fails, so only the turns retry.
         if now >= self.suspended_until {
-            group.add(Queue::LargeDirty, usize::MAX, |group| group.bytes < GROUP_BYTES);
+            group.add(Queue::LargeDirty, usize::MAX, |group| group.bytes < limits().write_group_bytes);
             if group.logs.buffer_memory() > self.memory_max / 2 {
                 // A round trip for each buffer would cost too much.
-                let to_free = (self.memory_max / 8).min(GROUP_BYTES);
+                let to_free = (self.memory_max / 8).min(limits().write_group_bytes);
                 group.add(Queue::Buffered, usize::MAX, |group| group.memory < to_free);
             }
         }

@@ -1,13 +1,10 @@
 //! Record batches that a response to a follower sends straight from a segment file.
 
+use model::limits::limits;
 use runtime::FileRange;
 use std::sync::Arc;
 use sync::Generation;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-/// Maximum number of file ranges in all responses, since each keeps a file descriptor. Further reads are
-/// copied, so no client waits for another.
-const RANGES_MAX: usize = 64;
 
 /// Whole batches in a file.
 #[derive(Debug)]
@@ -33,7 +30,7 @@ pub struct FileRangeLimit(Arc<Semaphore>);
 
 impl Default for FileRangeLimit {
     fn default() -> FileRangeLimit {
-        FileRangeLimit(Arc::new(Semaphore::new(RANGES_MAX)))
+        FileRangeLimit(Arc::new(Semaphore::new(limits().file_ranges)))
     }
 }
 

@@ -11,6 +11,7 @@ use crate::messages::cleanup::{ScrubRequest, ScrubStep};
 use bytes::Bytes;
 use log::{ScrubError, ScrubPosition};
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionIndex, PartitionKey, TopicId};
 use runtime::{Disk, File, OpenMode, Runtime};
@@ -27,9 +28,8 @@ const FILE_LEN: usize = 128;
 const START_DELAY: Duration = Duration::from_secs(300);
 /// The time between two writes of the position, unless the scrub's interval is shorter.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
-/// The limits of a step's size. A smaller step counts as the minimum for the rate.
+/// The smallest size that a step asks for. A shorter step counts as this much for the rate.
 const STEP_BYTES_MIN: u64 = 4 << 10;
-const STEP_BYTES_MAX: u64 = 1 << 20;
 /// The passes over a segment after which failures at differing positions no longer delay the scrub.
 const ATTEMPTS_MAX: usize = 3;
 
@@ -151,7 +151,7 @@ impl<R: Runtime> Scrub<R> {
         let mut failures: Vec<((Offset, u64), ScrubError)> = Vec::new();
         loop {
             let (reply, response) = oneshot::channel();
-            let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX) as usize;
+            let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, limits().scrub_step_bytes) as usize;
             let request = ScrubRequest::Step { partition: key, at: Box::new(at), until, max_bytes, reply };
             self.shards.send(self.shards.shard_of(key), Message::Scrub(Box::new(request))).await;
             let Some(ScrubStep { from, is_active, work }) = response.await.ok()? else { return Some(()) };

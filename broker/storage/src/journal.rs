@@ -15,6 +15,7 @@ use super::disk_stall::StallWatch;
 use crate::deadline_timer::DeadlineTimer;
 use log::{JournalDone, JournalTicket, JournalUpkeep, JournalWriter, UpkeepDone};
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{DiskError, Event, OfflineReason, Runtime};
@@ -24,8 +25,6 @@ use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
-/// A round takes no further requests once it has this many bytes.
-const ROUND_BYTES: usize = 4 << 20;
 /// Time without a write after which unneeded files are removed.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
 /// Interval between updates of the manifest and checks for unneeded files. After a write has found no space,
@@ -258,7 +257,7 @@ impl<R: Runtime> JournalTask<R> {
                 }
                 Request::Close(reply) => return Err(reply),
             }
-            request = if bytes < ROUND_BYTES { inbox.try_recv().ok() } else { None };
+            request = if bytes < limits().journal_round_bytes { inbox.try_recv().ok() } else { None };
             if request.is_some() {
                 continue;
             }

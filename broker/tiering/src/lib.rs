@@ -25,7 +25,7 @@ mod verify;
 
 pub use indexes::{Abort, IndexKind, decode_aborts, decode_epochs, index_entry_below, time_entry_below};
 pub use layout::{Layout, Object, segment_id_of};
-pub use manifest::{CHUNK_BYTES, Description, IndexRange, Manifest, ManifestError};
+pub use manifest::{Description, IndexRange, Manifest, ManifestError};
 pub use owner::{CLAIM_TIME, Candidate, Lineage, OWNER_DIRECTORY, OwnerEntries, OwnerEntry, Place, Standing};
 pub use replay::{InvalidRecord, RemoteLogs, RemoteSegments};
 pub use retention::{CopyLag, LocalSegment, Retention, deletion_batch};

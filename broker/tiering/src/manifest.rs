@@ -10,6 +10,7 @@ use crate::indexes::IndexKind;
 use crate::segment::{Author, RemoteSegment, TopicPartition};
 use crate::verify::VerifiedSegment;
 use bytes::Bytes;
+use model::limits::limits;
 use model::{ClusterId, Offset};
 use records::batch::crc32c;
 use records::remote_log::{RemoteLogSegmentIdEntry, RemoteLogSegmentMetadataRecord, SegmentLeaderEpochEntry};
@@ -17,9 +18,6 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
-
-/// The unit in which a segment is checksummed, read and cached.
-pub const CHUNK_BYTES: usize = 4 << 20;
 
 /// The start of the custom metadata: one tagged field, with the tag 1000 and four bytes.
 const CUSTOM_PREFIX: [u8; 4] = [1, 0xe8, 7, 4];
@@ -126,7 +124,7 @@ fn custom_metadata(manifest: &[u8]) -> Box<[u8]> {
 impl RemoteSegment {
     /// The number of chunks that its batches fill.
     pub fn chunks(&self) -> u32 {
-        self.bytes.div_ceil(CHUNK_BYTES as u32)
+        self.bytes.div_ceil(limits().remote_chunk_bytes as u32)
     }
 
     /// The checksum of its manifest, if Tidemark has finished its copy.
@@ -152,13 +150,15 @@ impl Manifest {
         let places: Map<String, Value> = places.collect();
         let epochs: Map<String, Value> =
             segment.epochs.iter().map(|it| (it.epoch.0.to_string(), it.start.0.into())).collect();
-        let (key, last_chunk) =
-            (partition.key, (segment.bytes as usize).checked_sub(1).map_or(0, |it| it % CHUNK_BYTES + 1));
+        let (key, last_chunk) = (
+            partition.key,
+            (segment.bytes as usize).checked_sub(1).map_or(0, |it| it % limits().remote_chunk_bytes + 1),
+        );
         let document = json!({
             "version": "1",
             "chunkIndex": {
-                "type": "fixed", "originalChunkSize": CHUNK_BYTES, "originalFileSize": segment.bytes,
-                "transformedChunkSize": CHUNK_BYTES, "finalTransformedChunkSize": last_chunk,
+                "type": "fixed", "originalChunkSize": limits().remote_chunk_bytes, "originalFileSize": segment.bytes,
+                "transformedChunkSize": limits().remote_chunk_bytes, "finalTransformedChunkSize": last_chunk,
             },
             "segmentIndexes": places,
             "compression": false,
@@ -221,10 +221,9 @@ impl Manifest {
             return Err(Corrupt("its version is unknown, or its size differs from the segment's"));
         }
         let checksums = document.remote_log_segment_metadata.and_then(|metadata| metadata.tidemark);
-        if checksums
-            .as_ref()
-            .is_some_and(|it| it.chunk_crc32c.len() != (segment.bytes as usize).div_ceil(CHUNK_BYTES))
-        {
+        if checksums.as_ref().is_some_and(|it| {
+            it.chunk_crc32c.len() != (segment.bytes as usize).div_ceil(limits().remote_chunk_bytes)
+        }) {
             return Err(Corrupt("it lacks the checksum of a chunk"));
         }
         if !INDEX_NAMES.iter().all(|name| document.segment_indexes.contains_key(*name)) {

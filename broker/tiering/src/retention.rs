@@ -2,10 +2,8 @@
 
 use crate::segment::{RemoteSegment, SegmentState};
 use crate::tiers::{Piece, Tiers};
+use model::limits::limits;
 use model::{Offset, Timestamp};
-
-/// The segments whose deletion one batch of records begins.
-const DELETED_AT_ONCE_MAX: usize = 64;
 
 /// `retention.bytes` and `retention.ms`, or their local counterparts. `None` is no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -133,12 +131,12 @@ pub fn deletion_batch<'a>(
     let (mut new, mut started) = (Vec::new(), Vec::new());
     for segment in deletable {
         if segment.state == SegmentState::DeleteStarted { &mut started } else { &mut new }.push(segment);
-        if new.len() == DELETED_AT_ONCE_MAX {
+        if new.len() == limits().remote_deletions {
             break;
         }
     }
     if let count @ 2.. = started.len() {
         started.rotate_left((random() % count as u64) as usize);
     }
-    new.into_iter().chain(started).take(DELETED_AT_ONCE_MAX).cloned().collect()
+    new.into_iter().chain(started).take(limits().remote_deletions).cloned().collect()
 }

@@ -3,16 +3,13 @@
 //! The offset index and the time index are built from the verified batches. The local ones have no checksums.
 
 use crate::indexes::{Abort, encode_aborts, encode_epochs};
-use crate::manifest::CHUNK_BYTES;
 use crate::segment::RemoteSegment;
 use bytes::{BufMut, Bytes};
+use model::limits::limits;
 use model::{EpochStart, LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32c, crc32c_append};
 use records::control::TransactionMarker;
 
-/// The bytes of batches between two index entries. A reader gets whole chunks, so more entries would only
-/// make the index larger.
-const INDEX_INTERVAL_BYTES: u32 = 32 << 10;
 /// A transaction marker has 78 bytes. Of a longer batch, only the header is kept.
 const KEPT_BYTES_MAX: usize = 256;
 
@@ -148,9 +145,9 @@ impl SegmentVerifier {
 
     fn add_to_checksums(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
-            let used = self.fed % CHUNK_BYTES;
+            let used = self.fed % limits().remote_chunk_bytes;
             let piece;
-            (piece, bytes) = bytes.split_at(bytes.len().min(CHUNK_BYTES - used));
+            (piece, bytes) = bytes.split_at(bytes.len().min(limits().remote_chunk_bytes - used));
             let before = self.chunk_checksums.pop_if(|_| used > 0).unwrap_or(0);
             self.chunk_checksums.push(crc32c_append(before, piece));
             self.fed += piece.len();
@@ -206,7 +203,7 @@ impl Indexes {
         if timestamp > self.latest.map_or(Timestamp::NONE, |(latest, _)| latest) {
             self.latest = Some((timestamp, relative));
         }
-        if position - self.position >= INDEX_INTERVAL_BYTES {
+        if position - self.position >= limits().remote_index_interval_bytes {
             self.offsets.put_u32(relative);
             self.offsets.put_u32(position);
             self.add_time_entry();

@@ -66,7 +66,7 @@ proptest! {
         let position = |offset: Offset| all[..(offset.0 - BASE) as usize].iter().map(Vec::len).sum::<usize>() as u32;
         for (offset, (_, timestamp)) in (BASE..).map(Offset).zip(&batches) {
             let (indexed, found) = index_entry_below(offsets, segment.start, offset).unwrap_or((segment.start, 0));
-            prop_assert!(found == position(indexed) && position(offset) - found < INDEX_INTERVAL_BYTES);
+            prop_assert!(found == position(indexed) && position(offset) - found < limits().remote_index_interval_bytes);
             prop_assert!(time_entry_below(times, segment.start, Timestamp(*timestamp)) <= offset);
         }
     }
@@ -118,7 +118,7 @@ fn metadata_must_match_the_batches() {
 
 #[test]
 fn each_chunk_has_its_own_checksum() {
-    let (all, segment, facts) = build(&[(CHUNK_BYTES, 1), (CHUNK_BYTES, 2)]);
-    let expected = Vec::from_iter(all.concat().chunks(CHUNK_BYTES).map(crc32c));
+    let (all, segment, facts) = build(&[(limits().remote_chunk_bytes, 1), (limits().remote_chunk_bytes, 2)]);
+    let expected = Vec::from_iter(all.concat().chunks(limits().remote_chunk_bytes).map(crc32c));
     assert_eq!(verify(&all.concat(), 3 << 20, &segment, &facts).unwrap().chunk_checksums, expected);
 }

@@ -1,13 +1,14 @@
 //! Tests transfers on the simulator's bucket and disk, with their faults.
 
 use crate::segments_test::{Sample, open, partition, round_trip};
+use model::limits::limits;
 use remote::{RemoteError, RemoteStore, connect};
 use runtime::conformance;
 use runtime::store::ObjectKey;
 use sim_runtime::bucket::BucketParams;
 use sim_runtime::runtime::{SimRuntime, World, WorldParams, run_seed};
 use std::time::Duration;
-use tiering::{CHUNK_BYTES, TopicPartition};
+use tiering::TopicPartition;
 
 const BUCKET: &str = "s3://b/p";
 const DIRECTORY: &str = "file:///archive";
@@ -128,7 +129,7 @@ fn sequential_reader_needs_less_than_one_request_for_each_chunk() {
     run(1, |world, rt| async move {
         let (store, mut sample) = (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(200));
         sample.upload(&store).await.unwrap();
-        assert_eq!(sample.batches.len().div_ceil(CHUNK_BYTES), 5);
+        assert_eq!(sample.batches.len().div_ceil(limits().remote_chunk_bytes), 5);
         let before = world.bucket("b").requests("get");
         for _ in 0..2 {
             sample.read_back(&store).await.unwrap();

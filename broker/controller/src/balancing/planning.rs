@@ -1,12 +1,13 @@
 //! Plans one round of the balancer from an image and the brokers' reports.
 
-use super::round::{BalancerRound, PlannedChange, ROUND_MOVES_MAX};
+use super::round::{BalancerRound, PlannedChange};
 use super::status::BalancerStatus;
 use crate::image::ClusterImage;
 use balancer::{
     Action, Cluster, Directory, DirectoryState, Goal, Move, Pace, Plan, Presence, RunningMove, Scope,
     Settings, State, StoredLog,
 };
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, CollectByInsert, Instant, PartitionIndex, PartitionKey};
 use std::collections::BTreeMap;
@@ -111,7 +112,7 @@ pub fn plan_round(input: &RoundInput, memory: &mut BalancerMemory) -> RoundOutco
     let goal = goal(input, &state, memory);
     let plan = balancer::plan(&cluster, &goal);
     let obsolete = balancer::obsolete_moves(&cluster, &running, &goal.scope);
-    let total = ROUND_MOVES_MAX.saturating_sub(state.running.len());
+    let total = limits().balancer_moves.saturating_sub(state.running.len());
     let started =
         balancer::next_moves(&cluster, &plan, Pace { per_broker: input.settings.moves_per_broker, total });
     memory.is_balancing = !started.is_empty() || !running.is_empty();

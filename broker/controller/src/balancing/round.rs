@@ -14,13 +14,10 @@ use crate::partitions::partition_change::{self, Election, Target};
 use crate::partitions::reassign_partitions;
 use crate::settings::Settings;
 use balancer::{DECOMMISSIONED, Intent, MAINTENANCE, RUN_ONCE, RUNNING_MOVES, Reason, RunningMove, State};
+use model::limits::limits;
 use model::{BrokerId, PartitionEpoch, PartitionKey};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
 use std::fmt::Display;
-
-/// The maximum number of running moves, and of changes in a round. The record of a move has at most 68
-/// bytes, and a config value at most 32,767.
-pub(super) const ROUND_MOVES_MAX: usize = 480;
 
 /// What the balancer has decided.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,7 +52,7 @@ pub(crate) fn decide(
     let (before, mut rules) = (image.balancer_state(), ElectionRulesCache::new(image, settings));
     let (mut after, mut records, mut changed) = (before.clone(), Vec::new(), Vec::new());
     after.running.retain(|running| is_running(image, running) && !round.ended.contains(running));
-    for (key, epoch, change) in round.changes.iter().take(ROUND_MOVES_MAX) {
+    for (key, epoch, change) in round.changes.iter().take(limits().balancer_moves) {
         let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(*key)) else {
             continue;
         };
@@ -99,7 +96,7 @@ pub(crate) fn relieve_maintenance(image: &ClusterImage, settings: &Settings) -> 
         let record = partition_change::change(key, partition, target, rules.for_topic(topic), &may_lead);
         record.filter(|record| record.leader >= 0).map(MetadataRecord::PartitionChange)
     });
-    let records: Vec<MetadataRecord> = changes.take(crate::BALANCE_MAX).collect();
+    let records: Vec<MetadataRecord> = changes.take(limits().preferred_elections).collect();
     let count = records.len();
     Decision::prefixes(records, count)
 }
@@ -148,7 +145,7 @@ impl Decider<'_, '_> {
                         replicas.iter_mut().find(|id| id.0 == planned.from).filter(|_| is_allowed)?;
                     *replaced = BrokerId(planned.to);
                 }
-                if state.running.len() + moves.len() > ROUND_MOVES_MAX {
+                if state.running.len() + moves.len() > limits().balancer_moves {
                     return None;
                 }
                 state.running.extend(moves);

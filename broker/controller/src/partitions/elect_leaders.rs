@@ -12,14 +12,11 @@ use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::{Partition, Topic};
 use crate::settings::Settings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, Instant, PartitionIndex, PartitionKey};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Maximum number of elections in one balancing round, as in Kafka. The rest wait for the next round, which
-/// follows shortly.
-pub const BALANCE_MAX: usize = 1000;
 
 /// The delay after a full round. It lets other requests run, and prevents a busy loop if the round could not
 /// be appended.
@@ -207,8 +204,8 @@ impl LeaderBalancer {
         self.due
     }
 
-    /// Runs a round of at most [`BALANCE_MAX`] preferred elections. Returns `None` if no round is due or no
-    /// leader changes.
+    /// Runs a round of at most `Limits::preferred_elections` elections. Returns `None` if no round is due or
+    /// no leader changes.
     pub(crate) fn round(
         &mut self,
         now: Instant,
@@ -229,8 +226,11 @@ impl LeaderBalancer {
                 &mut rules,
             )
         });
-        let records: Vec<_> = changes.take(BALANCE_MAX).map(MetadataRecord::PartitionChange).collect();
-        self.due = Some(now + if records.len() < BALANCE_MAX { interval } else { BALANCE_RETRY_DELAY });
+        let records: Vec<_> =
+            changes.take(limits().preferred_elections).map(MetadataRecord::PartitionChange).collect();
+        self.due = Some(
+            now + if records.len() < limits().preferred_elections { interval } else { BALANCE_RETRY_DELAY },
+        );
         (!records.is_empty()).then_some(records)
     }
 }

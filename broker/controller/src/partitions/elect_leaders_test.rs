@@ -217,7 +217,7 @@ fn controller_elects_preferred_leaders_periodically() {
 #[test]
 fn balancing_round_is_bounded_and_followed_by_another() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
-    assign(&mut fixture, "a", &[&[1, 2][..]; BALANCE_MAX + 1]);
+    assign(&mut fixture, "a", &vec![&[1, 2][..]; limits().preferred_elections + 1]);
     fixture.batch_max = usize::MAX;
     fixture.fence(1);
     fixture.unfence(1);
@@ -236,7 +236,7 @@ fn balancing_round_is_bounded_and_followed_by_another() {
         fixture.append(Decision::prefixes(records, ()));
         Some(count)
     };
-    assert_eq!([round(&mut fixture), round(&mut fixture)], [Some(BALANCE_MAX), None]);
+    assert_eq!([round(&mut fixture), round(&mut fixture)], [Some(limits().preferred_elections), None]);
     fixture.now = fixture.now + BALANCE_RETRY_DELAY;
     assert_eq!([round(&mut fixture), round(&mut fixture)], [Some(1), None]);
     assert_eq!(balance.due(), Some(fixture.now + seconds(300)));

@@ -20,11 +20,11 @@ use crate::node_security::NodeSecurity;
 use absences::Absences;
 use balancer::{RunningMove, Scope, Settings, State};
 use controller::{
-    BALANCE_MAX, BalancerMemory, BalancerStatus, ClusterImage, PlannedChange, RoundInput, RoundOutcome,
-    plan_round,
+    BalancerMemory, BalancerStatus, ClusterImage, PlannedChange, RoundInput, RoundOutcome, plan_round,
 };
 use log_dirs::LogDirClient;
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, Instant, LeaderEpoch, PartitionKey};
 use replication_defaults::ReplicationDefaults;
@@ -165,7 +165,7 @@ impl<R: Runtime> Balancer<R> {
                 Ok(leaders) => info!(leaders, "moved leaders away from a broker in maintenance"),
             }
         }
-        if let Some(request) = term.returning.take_due(image, self.rt.now(), BALANCE_MAX) {
+        if let Some(request) = term.returning.take_due(image, self.rt.now(), limits().preferred_elections) {
             // After an error, the periodic preferred election returns them.
             let outcomes = self.metadata.elect_leaders(request).await.unwrap_or_default();
             let leaders = outcomes.iter().flat_map(|(_, topic)| topic).filter(|(_, it)| it.is_ok()).count();

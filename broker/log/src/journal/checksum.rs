@@ -4,12 +4,11 @@
 //! A CRC is the remainder of a polynomial. So crc(A ‖ B) = crc(A) · x^(8 · len(B)) + crc(B).
 
 use crate::AppendBatch;
+use model::limits::limits;
 use records::batch::crc32c_append;
 
 /// The bytes of a batch up to the end of its checksum, which covers all that follow.
 const UNCHECKED_LEN: usize = 21;
-/// Below this size, reading a batch is cheaper than the multiplications.
-const DERIVED_LEN_MIN: usize = 8 << 10;
 /// The polynomial of CRC-32C. The highest bit is the coefficient of x⁰.
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 
@@ -27,7 +26,7 @@ const POWERS: [u32; 32] = {
 pub(super) fn append_batch(crc: u32, batch: &AppendBatch) -> u32 {
     let AppendBatch { header, head, rest } = batch;
     let len = header.total_len();
-    if len < DERIVED_LEN_MIN || head.len() < UNCHECKED_LEN {
+    if len < limits().derived_checksum_bytes || head.len() < UNCHECKED_LEN {
         return crc32c_append(crc32c_append(crc, head), rest);
     }
     let before = crc32c_append(crc, &head[..UNCHECKED_LEN]);

@@ -8,13 +8,11 @@ use super::format::{self, BLOCK, Entry, FileId, FrameCopy};
 use super::integrity::Integrity;
 use super::manifest::Manifest;
 use bytes::Bytes;
+use model::limits::limits;
 use records::batch::crc32c;
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::{BTreeMap, btree_map};
 use std::ops::Range;
-
-/// Bytes per read in the search for frames.
-const READ_LEN: usize = 64 << 10;
 
 /// A frame whose entries are known.
 pub(super) struct Frame {
@@ -109,7 +107,7 @@ async fn search(
 /// bytes from there on that have been read.
 async fn read_table(file: &impl File, rest: Range<u64>, buffer: &mut Bytes) -> Result<Bytes, DiskError> {
     if buffer.len() < format::HEADER_LEN {
-        *buffer = match file.read_at(rest.start, READ_LEN).await {
+        *buffer = match file.read_at(rest.start, limits().journal_search_bytes).await {
             Err(error) if error.kind == DiskErrorKind::Unreadable => {
                 file.read_at(rest.start, BLOCK as usize).await?
             }

@@ -1,12 +1,12 @@
 //! Tests for the journal's fsync count, its files, and corrupt or stale entries.
 
 use super::format::BLOCK;
-use super::tickets::TICKET_BYTES_MAX;
 use crate::transactions_fixture::Step;
 use crate::{
     AppendBatch, Directory, JournalReplay, JournalWriter, Log, LogConfig, OnLoss, PartitionName, Recovery,
 };
 use memory_disk::{MemoryDisk, finish};
+use model::limits::limits;
 use model::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use records::batch::{BatchBuilder, BatchHeader};
 use runtime::Disk;
@@ -119,7 +119,7 @@ fn writer_moves_to_written_blocks_as_soon_as_it_has_some() {
 fn large_append_and_the_small_one_after_it_need_an_fsync_of_the_segment() {
     let disk = MemoryDisk::default();
     let mut log = joined(&disk, 0);
-    append(&mut log, &vec![0; TICKET_BYTES_MAX]);
+    append(&mut log, &vec![0; limits().ticket_bytes]);
     assert!(log.begin_journal().is_none());
     let sync = log.begin_sync().unwrap();
     append(&mut log, b"small");

@@ -48,7 +48,7 @@ pub use inspect::{
 };
 pub(crate) use removal::request_quarantine;
 pub use replay::{JournalReplay, OnLoss, Replayed, RestoreError};
-pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
+pub use tickets::{JournalDone, JournalTicket};
 pub(crate) use tickets::{JournalState, create_token};
 pub use upkeep::{JournalUpkeep, UpkeepDone};
 pub use writer::JournalWriter;

@@ -15,13 +15,11 @@ use crate::append::pieces;
 use crate::checkpoint::non_retriable;
 use crate::{AppendBatch, Log};
 use bytes::Bytes;
+use model::limits::limits;
 use model::{DurableEnd, Offset};
 use runtime::{Disk, DiskError, OpenMode};
 use std::path::Path;
 use sync::Generation;
-
-/// Maximum bytes in one ticket. Writing more than this twice costs more than an fsync of the segment.
-pub const TICKET_BYTES_MAX: usize = 256 << 10;
 
 /// The journal state of one log.
 #[derive(Default)]
@@ -75,7 +73,7 @@ impl JournalState {
 
     /// Whether the next append is kept for a ticket, if it has this size.
     fn keeps(&self, bytes: usize) -> bool {
-        self.is_enabled && !self.skips_next && self.pending_bytes() + bytes <= TICKET_BYTES_MAX
+        self.is_enabled && !self.skips_next && self.pending_bytes() + bytes <= limits().ticket_bytes
     }
 
     fn pending_bytes(&self) -> usize {
@@ -217,7 +215,7 @@ impl<D: Disk> Log<D> {
             "a ticket from {} to {to}, durable to {durable}",
             appends.from
         );
-        assert!(appends.bytes <= TICKET_BYTES_MAX, "a ticket of {} bytes", appends.bytes);
+        assert!(appends.bytes <= limits().ticket_bytes, "a ticket of {} bytes", appends.bytes);
         journal.issued = Some(to);
         journal.issued_bytes += appends.bytes;
         let (key, is_buffered) = (format::key(&self.dir, token), self.buffered_bytes() > 0);

@@ -6,12 +6,10 @@ use super::kafka_guard;
 use super::manifest::Manifest;
 use super::removal::remove_durably;
 use crate::checkpoint::{non_retriable, replace_or_remove};
+use model::limits::limits;
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 use sync::Generation;
-
-/// The zeros that are written between two checks whether the journal needs the file.
-const ZEROS_STEP: u64 = 256 << 10;
 
 /// Work that [`JournalWriter::begin_upkeep`](super::JournalWriter::begin_upkeep) has planned.
 #[must_use = "the writer can do no other upkeep until this one is finished"]
@@ -104,7 +102,7 @@ impl NextFile {
     async fn write_zeros(&mut self, file: &impl File) -> Result<(), DiskError> {
         let before = self.written;
         while self.written < self.zeros_to && self.zeroing.is_current() {
-            let end = self.zeros_to.min(self.written + ZEROS_STEP);
+            let end = self.zeros_to.min(self.written + limits().journal_zeros_bytes);
             match file.write_zeros(self.written..end).await {
                 Err(error) if error.is_shortage() => break,
                 written => written?,

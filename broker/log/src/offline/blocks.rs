@@ -1,14 +1,13 @@
 //! Reads a file in large pieces. A block that the device cannot read yields zeros, and is remembered.
 
 use bytes::Bytes;
+use model::limits::limits;
 use records::batch::{BatchHeader, HEADER_LEN, crc32c_append};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 
-/// Bytes per read.
-pub(super) const CHUNK_LEN: usize = 256 << 10;
 /// The unit in which a device fails.
 const BLOCK_LEN: u64 = 4096;
 
@@ -42,7 +41,9 @@ impl<F: File> Blocks<F> {
             return Ok(Bytes::new());
         }
         if position < self.chunk_at || end > self.chunk_at + self.chunk.len() as u64 {
-            self.chunk = self.load(position..end.max(position + CHUNK_LEN as u64).min(self.len)).await?;
+            self.chunk = self
+                .load(position..end.max(position + limits().offline_read_bytes as u64).min(self.len))
+                .await?;
             self.chunk_at = position;
         }
         let (from, to) = ((position - self.chunk_at) as usize, (end - self.chunk_at) as usize);
@@ -56,8 +57,8 @@ impl<F: File> Blocks<F> {
 
     /// Continues the checksum `crc` over `range`. A corrupt length can make that range very large.
     pub(super) async fn crc(&mut self, mut crc: u32, range: Range<u64>) -> Result<u32, DiskError> {
-        for position in range.clone().step_by(CHUNK_LEN) {
-            let len = (range.end - position).min(CHUNK_LEN as u64) as usize;
+        for position in range.clone().step_by(limits().offline_read_bytes) {
+            let len = (range.end - position).min(limits().offline_read_bytes as u64) as usize;
             crc = crc32c_append(crc, &self.read(position, len).await?);
         }
         Ok(crc)

@@ -12,9 +12,10 @@
 //! | ends in further corruption | accepted if its offsets are below those of the next run |
 //! | ends otherwise | skipped |
 
-use super::blocks::{Blocks, CHUNK_LEN};
+use super::blocks::Blocks;
 use crate::offset_index::OffsetEntry;
 use model::Offset;
+use model::limits::limits;
 use records::batch::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, MAGIC};
 use runtime::{DiskError, File};
 use std::ops::Range;
@@ -88,7 +89,7 @@ impl<F: File> Search<'_, F> {
     /// The next header with possible offsets whose batch ends within the file.
     async fn next_header(&mut self, mut from: u64) -> Result<Option<(u64, BatchHeader)>, DiskError> {
         loop {
-            let bytes = self.blocks.read(from, CHUNK_LEN / 4).await?;
+            let bytes = self.blocks.read(from, limits().offline_read_bytes / 4).await?;
             if bytes.len() < HEADER_LEN {
                 return Ok(None);
             }

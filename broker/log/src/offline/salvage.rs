@@ -6,7 +6,7 @@
 //! The original of a segment is first copied to `*.corrupt`, and one rename then replaces the segment. After
 //! an interruption each segment is either the old or the new one, and another salvage does the rest.
 
-use super::blocks::{Blocks, CHUNK_LEN};
+use super::blocks::Blocks;
 use super::check::{LogCheck, Rewrite, journal_batches};
 use super::data_dir::{Checkpoint, DataDir};
 use super::files::{self, KEPT};
@@ -22,6 +22,7 @@ use crate::temp_segment::empty_batch;
 use crate::{JournalReplay, Log, LogConfig, OpenError, PartitionName, Recovery, RenameReason, RestoreError};
 use crate::{lost_offsets, partition_metadata, segment_list, swap, tiered};
 use bytes::Bytes;
+use model::limits::limits;
 use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use records::batch::BatchHeader;
 use records::control::TransactionMarker;
@@ -304,8 +305,8 @@ async fn replace_segment<D: Disk>(
 
 async fn copy<D: Disk>(disk: &D, path: &Path, mut output: Output<D::File>) -> Result<(), DiskError> {
     let mut blocks = Blocks::open(disk, path).await?;
-    for position in (0..blocks.len).step_by(CHUNK_LEN) {
-        output.push(&blocks.read(position, CHUNK_LEN).await?).await?;
+    for position in (0..blocks.len).step_by(limits().offline_read_bytes) {
+        output.push(&blocks.read(position, limits().offline_read_bytes).await?).await?;
     }
     output.finish().await
 }
@@ -422,7 +423,7 @@ impl<F: File> Output<F> {
 
     async fn push(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
         self.buffer.extend_from_slice(bytes);
-        if self.buffer.len() >= CHUNK_LEN { self.flush().await } else { Ok(()) }
+        if self.buffer.len() >= limits().offline_read_bytes { self.flush().await } else { Ok(()) }
     }
 
     async fn flush(&mut self) -> Result<(), DiskError> {

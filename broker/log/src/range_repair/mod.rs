@@ -21,14 +21,12 @@ use crate::swap::{NewSegment, Origin, Replacement};
 use crate::{AbortedTransactions, AppendError, Log, LogConfig, temp_segment};
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use records::batch::{BatchHeader, check_crc, split};
 use runtime::Disk;
 use std::pin::Pin;
 use std::sync::Arc;
 use sync::Generation;
-
-/// Bytes per read of an inspection.
-const STEP_BYTES: usize = 1 << 20;
 
 /// The other replicas of a partition, numbered from 0.
 pub trait Replicas: Send {
@@ -138,7 +136,7 @@ impl<D: Disk> RangeRepair<D> {
         let (mut at, mut indexes) = (scrub.position(), Indexes::new(base));
         let verified = loop {
             let before = at.byte;
-            match scrub.advance(&mut at, STEP_BYTES).await {
+            match scrub.advance(&mut at, limits().inspection_bytes).await {
                 Ok(all) => all.iter().for_each(|it| indexes.add_batch(&it.header, it.position, &self.config)),
                 Err(error) => break Err(error),
             }

@@ -13,11 +13,10 @@ use crate::temp_segment::{self, TempSegment};
 use crate::{AbortedTransactions, segment_list};
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use records::batch::BatchHeader;
 use runtime::{Disk, DiskError};
 
-/// The number of segments above which a copy writes larger ones, because each needs three descriptors.
-const SEGMENTS_MAX: u64 = 16;
 /// The limit on those larger segments.
 const LARGE_BYTES_MAX: u64 = 1 << 30;
 
@@ -39,7 +38,7 @@ impl<'a, D: Disk> Output<'a, D> {
     /// `table` has the producers before the first batch.
     pub(super) fn new(repair: &'a RangeRepair<D>, old: &'a [SealedSegment], table: Producers) -> Self {
         let sizes = old.iter().map(|segment| segment.size);
-        let share = (sizes.clone().sum::<u64>() / SEGMENTS_MAX).min(LARGE_BYTES_MAX);
+        let share = (sizes.clone().sum::<u64>() / limits().repair_segments).min(LARGE_BYTES_MAX);
         let unstable = UnstableHistory::starting_at(segment_list::ALL.end);
         Output {
             repair,

@@ -15,6 +15,7 @@ use crate::recovery::index_mark::{self, IndexMark};
 use crate::{AppendError, Log};
 use bytes::Bytes;
 use model::Offset;
+use model::limits::limits;
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
 
@@ -23,9 +24,6 @@ pub(crate) const DESCRIPTORS: usize = 3;
 
 /// The most snapshots that a log keeps besides those at segment boundaries. See `Log::begin_snapshot`.
 pub(crate) const SNAPSHOTS_MAX: usize = 4;
-
-/// The size from which a closed log's active segment gets an index mark. A smaller one is read at once.
-const MARKED_BYTES_MIN: u64 = 64 << 10;
 
 /// A log's index mark and its next snapshot.
 #[derive(Default)]
@@ -211,7 +209,8 @@ impl<D: Disk> Log<D> {
     /// before it has stored a snapshot.
     pub(crate) async fn mark_closed_indexes(&mut self) -> Result<(), DiskError> {
         let old = self.durability.snapshot.mark;
-        let is_wanted = old.is_some() || (self.config.producers && self.active.size >= MARKED_BYTES_MIN);
+        let is_wanted =
+            old.is_some() || (self.config.producers && self.active.size >= limits().marked_segment_bytes);
         let new = IndexMark::of(self.active.on_file()).filter(|_| is_wanted);
         self.durability.snapshot.mark = index_mark::replace(&self.disk, &self.dir, old, new).await?;
         Ok(())

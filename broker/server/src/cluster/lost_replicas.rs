@@ -13,8 +13,6 @@ use protocol::messages::assign_replicas_to_dirs::{
 
 /// Timeout of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum number of partitions in one request.
-pub(crate) const REQUEST_PARTITIONS_MAX: usize = 2_000;
 
 /// Reports replicas to the controller. Returns those whose partition has a complete leader.
 pub(crate) async fn report(

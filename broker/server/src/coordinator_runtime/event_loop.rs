@@ -28,6 +28,7 @@ use super::router::{Inbox, QueuedRequest, Responder};
 use super::txn_writes::TxnWrite;
 use super::write_backoff::WriteBackoff;
 use bytes::Bytes;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, Offset, Timestamp};
 use protocol::ErrorCode;
@@ -37,8 +38,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use tracing::debug;
 
-/// Maximum requests in one batch.
-const DRAIN_MAX: usize = 256;
 /// Maximum requests that wait for other clients. The loop rejects further ones.
 const WAITING_MAX: usize = 100_000;
 /// Maximum uncommitted appends. At this limit the loop serves only requests that wait for no commit, such as
@@ -173,7 +172,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
             InFlight { waiting: BTreeMap::new(), next_token: 0, uncommitted, log_end, checker };
         in_flight.copy_batches(&tail.batches);
         self.carry_out(&mut in_flight, vec![output]).await?;
-        let mut batch = Vec::with_capacity(DRAIN_MAX);
+        let mut batch = Vec::with_capacity(limits().inbox_messages);
         loop {
             // Timers generate records, so they wait for the end of a write backoff.
             let timer = self.coordinator.next_deadline(&state).map(|at| at.max(self.write_backoff.ends_at()));
@@ -192,7 +191,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                     send_all(oldest.responses);
                     continue;
                 }
-                received = inbox.recv_many(&mut batch, DRAIN_MAX) => {
+                received = inbox.recv_many(&mut batch, limits().inbox_messages) => {
                     if received == 0 {
                         return Err(Unload::Stop);
                     }

@@ -9,6 +9,7 @@
 use super::coordinator::Loader;
 use super::txn_writes::TxnBatch;
 use bytes::Bytes;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
@@ -28,10 +29,6 @@ use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error};
 
-/// Maximum bytes of one read.
-const READ_BYTES: usize = 1024 * 1024;
-/// Maximum bytes of records in one batch, unless a single record is longer.
-const BATCH_BYTES_MAX: usize = 512 * 1024;
 /// Maximum consecutive empty reads below the log end. A read can be empty because of concurrent compaction.
 const EMPTY_READS_MAX: u32 = 10;
 /// Maximum wait for a commit before checking the high watermark again.
@@ -196,7 +193,10 @@ impl CoordinatorLog {
         let mut batches: Vec<BatchBuilder> = Vec::new();
         for (key, value) in records {
             let len = key.len() + value.as_ref().map_or(0, Bytes::len);
-            if batches.last().is_none_or(|batch| batch.uncompressed_len() + len > BATCH_BYTES_MAX) {
+            if batches
+                .last()
+                .is_none_or(|batch| batch.uncompressed_len() + len > limits().coordinator_batch_bytes)
+            {
                 batches.push(BatchBuilder::produced().compression(self.compression));
             }
             batches.last_mut().expect("just pushed").push(now, Some(&key), value.as_deref());
@@ -328,13 +328,14 @@ impl CoordinatorLog {
             epoch: self.epoch,
             from,
             last: LeaderEpoch::UNKNOWN,
-            bytes_max: READ_BYTES,
+            bytes_max: limits().replay_read_bytes,
             replica: None,
             served_by,
             read_committed: false,
         };
         let (reply, response) = oneshot::channel();
-        let fetch = Fetch { parts: vec![part], watchers: Vec::new(), bytes_max: READ_BYTES, reply };
+        let fetch =
+            Fetch { parts: vec![part], watchers: Vec::new(), bytes_max: limits().replay_read_bytes, reply };
         self.shards.send(self.shards.shard_of(self.key), Message::Fetch(fetch)).await;
         match response.await.map_err(|_| ReloadNeeded)?.pop() {
             Some(Fetched { result: Ok(fetched), .. }) => Ok(fetched),

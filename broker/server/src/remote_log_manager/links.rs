@@ -9,6 +9,7 @@ use client::ClientRuntime;
 use client::single::{self, FetchLimits, Topic};
 use kraft::node_client::NodeClient;
 use kraft::node_security::NodeSecurity;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionKey};
 use protocol::{ErrorCode, Request};
@@ -32,8 +33,6 @@ const LATEST: i64 = -1;
 const DEBUGGER: i32 = -2;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// After a start, a broker may have a fetch of each partition of the metadata topic in memory.
-const FETCH_BYTES: usize = 256 << 10;
 
 pub(super) struct Links {
     rt: ClientRuntime,
@@ -97,7 +96,11 @@ impl Links {
         let result = match self.is_local(to) {
             true => self.fetch_locally(to.key, from).await,
             false => {
-                let limits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: FETCH_BYTES as i32 };
+                let limits = FetchLimits {
+                    max_wait_ms: 0,
+                    min_bytes: 0,
+                    max_bytes: limits().remote_list_fetch_bytes as i32,
+                };
                 let response =
                     self.call(to, 13..=17, single::fetch(&to.topic, to.key.index, from, limits)).await;
                 match response.as_ref().and_then(single::fetched) {
@@ -193,11 +196,20 @@ impl Links {
         from: Offset,
     ) -> Result<(Bytes, Offset), ErrorCode> {
         let (reply, response) = oneshot::channel();
-        let parts =
-            vec![FetchPart::local(partition, from, FETCH_BYTES, ServingReplicas::LocalSharePartition)];
+        let parts = vec![FetchPart::local(
+            partition,
+            from,
+            limits().remote_list_fetch_bytes,
+            ServingReplicas::LocalSharePartition,
+        )];
         self.send(
             partition,
-            Message::Fetch(Fetch { parts, bytes_max: FETCH_BYTES, watchers: Vec::new(), reply }),
+            Message::Fetch(Fetch {
+                parts,
+                bytes_max: limits().remote_list_fetch_bytes,
+                watchers: Vec::new(),
+                reply,
+            }),
         )
         .await;
         let found =

@@ -13,6 +13,7 @@ use crate::handlers::create_internal_topic;
 use crate::remote_tier::{Decoded, METADATA_TOPIC};
 use bytes::Bytes;
 use controller::{ClusterImage, Topic};
+use model::limits::limits;
 use model::{Instant, Offset, PartitionKey, TopicId, Uuid};
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
@@ -28,8 +29,6 @@ use tracing::{info, warn};
 
 /// The replication factor of the topic from which no warning is logged.
 const REPLICAS_ENOUGH: usize = 3;
-/// A larger fetch is decoded on a thread that serves no clients.
-const DECODED_INLINE_BYTES_MAX: usize = 16 << 10;
 /// The larger fetches that are decoded and replayed at a time. Each then takes several times its size.
 const DECODING_MAX: usize = 2;
 
@@ -231,7 +230,7 @@ impl<R: Runtime> Manager<R> {
         batches: Bytes,
     ) -> Result<(Decoded, Option<SemaphorePermit<'_>>), JobError> {
         let (turn, decoded) = match batches.len() {
-            ..=DECODED_INLINE_BYTES_MAX => (None, Decoded::new(batches)),
+            len if len <= limits().remote_list_inline_bytes => (None, Decoded::new(batches)),
             _ => {
                 (self.readers.decoding.acquire().await.ok(), self.rt.compute(|| Decoded::new(batches)).await)
             }

@@ -9,9 +9,6 @@ use shard::remote_reads::ReplicaView;
 use std::ops::Range;
 use tiering::{LocalSegment, Retention};
 
-/// The segments that one run gives up.
-const SEGMENTS_MAX: usize = 64;
-
 impl<R: Runtime> Manager<R> {
     pub(super) async fn offload(&self, key: PartitionKey, since: Instant) -> Result<Next, JobError> {
         let (Some(mut log), Some(config)) = (self.describe(key).await, self.config(key)) else {
@@ -84,7 +81,9 @@ impl<R: Runtime> Manager<R> {
     ) -> Result<(Offset, Offset), JobError> {
         let copied_end = self.tier.with_tiers(&log.view, |tiers| tiers.copied_end());
         let sealed = &log.segments[..log.segments.len() - 1];
-        let copied = sealed.partition_point(|segment| segment.end <= copied_end).min(SEGMENTS_MAX);
+        let copied = sealed
+            .partition_point(|segment| segment.end <= copied_end)
+            .min(model::limits::limits().offloaded_segments);
         let Some(last) = sealed[..copied].last().map(|segment| segment.end) else {
             return Ok((log.view.local_start, copied_end));
         };

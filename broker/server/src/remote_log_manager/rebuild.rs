@@ -19,6 +19,7 @@ use super::sweep::Strays;
 use super::{JobError, Manager};
 use crate::remote_tier::METADATA_TOPIC;
 use bytes::Bytes;
+use model::limits::limits;
 use model::{Offset, PartitionKey};
 use records::batch::{BatchHeader, split};
 use remote::RemoteError;
@@ -26,9 +27,6 @@ use runtime::Runtime;
 use shard::messages::tiered::TieredLog;
 use tiering::{Fit, Gap, Layout, Piece, RemoteSegment, SegmentState};
 use tracing::{error, warn};
-
-/// The manifests that are read at a time. One batch of records lists their segments.
-const READ_AT_ONCE: usize = 32;
 
 /// The result of a partition's last comparison of the list with the store.
 #[derive(Default)]
@@ -65,7 +63,7 @@ impl<R: Runtime> Manager<R> {
                 memo.comparison = Comparison { has_unlisted: true, ..Comparison::default() };
             });
             let store = self.owned_store()?;
-            let next = std::iter::from_fn(|| unknown.pop_first()).take(READ_AT_ONCE);
+            let next = std::iter::from_fn(|| unknown.pop_first()).take(limits().rebuilt_manifests);
             let reads = Vec::from_iter(next.map(|(name, objects)| {
                 let (store, partition) = (store.clone(), partition.clone());
                 self.rt.spawn("remote-manifest", async move {

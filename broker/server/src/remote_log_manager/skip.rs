@@ -11,6 +11,7 @@ use super::schedule::Next;
 use super::{JobError, Manager};
 use bytes::Bytes;
 use log::RemoteEnd;
+use model::limits::limits;
 use model::{EpochEnd, EpochStart, Offset, PartitionKey};
 use remote::SegmentEnd;
 use runtime::Runtime;
@@ -19,9 +20,6 @@ use shard::messages::replica::{ContinuationSender, ReplicatedData, ReplicatedPar
 use shard::remote_reads::{MovedFetch, ReplicaView};
 use std::ops::Range;
 use tiering::{Gap, RemoteSegment};
-
-/// The copies that are looked for in the store at a time.
-const CONFIRMED_AT_ONCE: usize = 16;
 
 impl<R: Runtime> Manager<R> {
     /// The fetcher asks again for as long as the leader's response stays the same.
@@ -100,7 +98,8 @@ impl<R: Runtime> Manager<R> {
                     store.confirm(&partition, &segment).await.map_err(|error| (from, JobError::Store(error)))
                 })
             };
-            let tasks = Vec::from_iter(pieces.drain(..pieces.len().min(CONFIRMED_AT_ONCE)).map(start));
+            let tasks =
+                Vec::from_iter(pieces.drain(..pieces.len().min(limits().remote_confirmations)).map(start));
             for task in tasks {
                 task.await.expect("the task is never aborted")?;
             }

@@ -15,6 +15,7 @@
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
 use controller::{AlterOutcome, AlterPartition, AlterPartitions, LeaderRecovery, Reason};
 use kraft::Handle;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionKey};
 use protocol::ErrorCode;
@@ -40,8 +41,6 @@ const VERSIONS: RangeInclusive<i16> = 3..=3;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay before a failed request is reported to the shards, which then retry, and after a refusal.
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
-/// Maximum number of partitions in one request.
-const REQUEST_PARTITIONS_MAX: usize = 10_000;
 
 /// The task's state.
 struct AlterPartitionManager<R: Runtime> {
@@ -73,7 +72,7 @@ type ProposalResults = Vec<(PartitionKey, ProposalResult)>;
 impl<R: Runtime> AlterPartitionManager<R> {
     async fn run(mut self, mut proposed: ProposalReceiver) {
         let mut taken = Vec::new();
-        while proposed.proposals.recv_many(&mut taken, REQUEST_PARTITIONS_MAX).await > 0 {
+        while proposed.proposals.recv_many(&mut taken, limits().request_partitions).await > 0 {
             // A partition's later proposal supersedes its earlier one.
             let pending: PendingProposals = taken.drain(..).collect();
             for (key, proposal) in &pending {

@@ -15,6 +15,7 @@ use super::read_back::{Copies, ReadBack};
 use controller::ClusterImage;
 use kraft::node_client::NodeClient;
 use log::set_aside::{AsideKind, AsideName, RemovedLog};
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
 use protocol::ErrorCode;
@@ -39,8 +40,6 @@ const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time for which one round reads from the replicas of one leader's partitions.
 const READ_TIME: Duration = Duration::from_secs(1);
-/// Maximum number of partitions in one request. Further ones wait for the next round.
-const REQUEST_PARTITIONS_MAX: usize = 1000;
 /// Versions of OffsetForLeaderEpoch that have the current leader epoch.
 const VERSIONS: RangeInclusive<i16> = 2..=4;
 
@@ -120,7 +119,7 @@ impl<R: Runtime> RemovedReplicas<R> {
         }
         let mut is_busy = false;
         for (leader, mut dirs) in by_leader {
-            dirs.truncate(REQUEST_PARTITIONS_MAX);
+            dirs.truncate(limits().removed_replica_partitions);
             let responses = self.query(image, leader, dirs).await;
             let until = self.rt.now() + READ_TIME;
             for (dir, theirs) in responses {

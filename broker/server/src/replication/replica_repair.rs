@@ -24,8 +24,9 @@
 
 use super::fetcher::Cluster;
 use crate::cluster::controller_channel::ControllerChannel;
-use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
+use crate::cluster::lost_replicas::{self};
 use controller::ClusterImage;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{Event, OfflineReason, Runtime};
@@ -176,7 +177,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
             // A closed log must leave the ISR in any case.
             reported.extend((!is_open || must_resign || obstacle.is_none()).then_some(key));
         }
-        for keys in reported.chunks(REQUEST_PARTITIONS_MAX) {
+        for keys in reported.chunks(limits().assignment_partitions) {
             for key in self.report_lost(keys).await {
                 let Some(&(is_open, bytes)) = repairable.get(&key) else { continue };
                 self.reserved.insert(key, bytes);

@@ -9,6 +9,7 @@ use controller::{ClusterImage, NodeEndpoint};
 use kraft::node_client::NodeClient;
 use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, Instant};
 use protocol::Request;
@@ -22,8 +23,6 @@ use tracing::debug;
 
 /// Maximum entries that wait to be sent to one broker. Further ones fail at once.
 const QUEUE_MAX: usize = 10_000;
-/// Maximum partitions in one request, unless a single entry has more.
-const REQUEST_PARTITIONS_MAX: usize = 10_000;
 /// Maximum requests in flight to one broker, not counting slow ones. Also the idle connections that stay
 /// open.
 const IN_FLIGHT_MAX: usize = 4;
@@ -131,7 +130,7 @@ impl<E: BatchEntry> Queue<E> {
                 continue;
             }
             let (key, count) = (entry.key(), entry.partition_count().max(1));
-            let fits = partitions + count <= REQUEST_PARTITIONS_MAX && !batch.contains_key(&key);
+            let fits = partitions + count <= limits().request_partitions && !batch.contains_key(&key);
             if batch.first_key_value().is_none_or(|(_, (first, _))| fits && entry.may_share_request(first)) {
                 partitions += count;
                 batch.insert(key, (entry, reply));

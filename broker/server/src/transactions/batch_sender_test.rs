@@ -36,7 +36,7 @@ fn entries_accumulate_until_request_finishes_or_is_slow() {
 #[test]
 fn request_has_each_key_once_and_limited_size_and_no_withdrawn_entry() {
     let mut queue = Queue::new();
-    let entries = [(1, 1), (1, 1), (2, REQUEST_PARTITIONS_MAX + 1), (3, 1)];
+    let entries = [(1, 1), (1, 1), (2, limits().request_partitions + 1), (3, 1)];
     let _replies = entries.map(|(id, partitions)| push(&mut queue, id, partitions));
     drop(push(&mut queue, 4, 1));
     assert_eq!([(); 4].map(|()| next(&mut queue, Instant(0))), [vec![1, 3], vec![1], vec![2], vec![]]);

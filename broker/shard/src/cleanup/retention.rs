@@ -10,12 +10,10 @@ use super::state::{Cleanup, signed};
 use crate::replicas::Replicas;
 use crate::store::{LogOperation, Operation, Store, StoredLog};
 use log::{Retention, RetentionCheck};
+use model::limits::limits;
 use model::{Instant, PartitionKey, Timestamp};
 use runtime::Disk;
 use sync::Generation;
-
-/// Maximum number of logs that one task checks.
-const CHECKS_MAX: usize = 64;
 
 impl<D: Disk> Cleanup<D> {
     /// Whether a retention check or its result may be about to delete segments of `key` for their size.
@@ -52,7 +50,7 @@ impl<D: Disk> Cleanup<D> {
             return;
         }
         let (wall, mut checks) = (self.retention_time(wall(), now), Vec::new());
-        while checks.len() < CHECKS_MAX
+        while checks.len() < limits().retention_check_logs
             && let Some(key) = self.unchecked.pop_front()
         {
             checks.extend(self.plan_check(store, replicas, key, wall));

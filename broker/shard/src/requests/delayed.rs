@@ -5,6 +5,7 @@ use crate::messages::cleanup::Deleted;
 use crate::messages::fetch::{Wake, WatchedOffset};
 use crate::messages::{AppendRejection, AppendedBatch, Produced};
 use crate::replicas::Replicas;
+use model::limits::limits;
 use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
 use runtime::Acks;
@@ -12,8 +13,6 @@ use tokio::sync::{mpsc, oneshot};
 
 /// Capacity of a shard's purgatory.
 const DELAYED_MAX: usize = 100_000;
-/// Minimum purgatory size at which abandoned fetches are purged.
-const SWEEP_MIN: usize = 1024;
 
 pub(super) enum DelayedRequest {
     Produce(DelayedProduce),
@@ -53,7 +52,11 @@ pub(super) struct DelayedRequests {
 
 impl DelayedRequests {
     pub(super) fn new() -> DelayedRequests {
-        DelayedRequests { purgatory: Purgatory::new(DELAYED_MAX), sweep_at: SWEEP_MIN, deleting_until: None }
+        DelayedRequests {
+            purgatory: Purgatory::new(DELAYED_MAX),
+            sweep_at: limits().purgatory_sweep_requests,
+            deleting_until: None,
+        }
     }
 
     /// Delays a fetch until any wait is satisfied, and another request until all are. If the purgatory is
@@ -91,7 +94,8 @@ impl DelayedRequests {
             self.purgatory
                 .retain(|delayed| !matches!(delayed, DelayedRequest::Fetch(wake) if wake.is_closed()));
             // Purge again after the size has doubled, which amortizes the cost.
-            self.sweep_at = (2 * self.purgatory.delayed()).clamp(SWEEP_MIN, DELAYED_MAX);
+            self.sweep_at =
+                (2 * self.purgatory.delayed()).clamp(limits().purgatory_sweep_requests, DELAYED_MAX);
         }
     }
 }

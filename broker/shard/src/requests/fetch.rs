@@ -9,12 +9,10 @@ use crate::messages::fetch::{DelayFetch, Fetch, FetchPart, Fetched, PartitionRea
 use crate::messages::offsets::{ListOffsets, Listed, OffsetQuery};
 use crate::replicas::Replicas;
 use crate::store::Store;
+use model::limits::limits;
 use model::{Instant, LeaderEpoch};
 use protocol::ErrorCode;
 use runtime::Disk;
-
-/// Maximum partitions of one fetch for which a shard plans a read from disk. Each may keep a file open.
-const DISK_READS_MAX: usize = 256;
 
 impl Requests {
     /// Reads the partitions of a fetch. The size of a read from disk is not known yet, so it does not count
@@ -37,7 +35,7 @@ impl Requests {
                 },
                 bytes_max: part.bytes_max.min(left),
                 at_least_one: !any,
-                may_read_disk: disk_reads < DISK_READS_MAX,
+                may_read_disk: disk_reads < limits().fetch_disk_reads,
             };
             let result = match &part.replica {
                 None => read_for_consumer(store, replicas, part, &reader, now),

@@ -9,15 +9,12 @@ use bytes::{Bytes, BytesMut};
 use log::AppendBatch;
 use log::producers::{Admission, AppendOrigin, Draft, OPEN_TRANSACTIONS_MAX, ProducerStateError};
 use model::config::{TimestampType, TopicConfig};
+use model::limits::limits;
 use model::{Instant, Offset, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, HEADER_LEN, ProduceRules, Produced, validate};
 use records::control::TransactionMarker;
 use runtime::Disk;
-
-/// Batches shorter than this are copied into one buffer with their new header. For longer ones only the
-/// header is copied, and the rest stays in the request's buffer.
-const COPY_BELOW: usize = 32 * 1024;
 
 /// The minimum value of `segment.bytes`.
 const SEGMENT_BYTES_MIN: u32 = 1024 * 1024;
@@ -192,7 +189,7 @@ impl<D: Disk> Write<'_, D> {
 
 /// A batch with its final header, and the memory that it keeps allocated.
 fn with_header(header: BatchHeader, batch: &Bytes, keeps_alive: usize) -> (AppendBatch, usize) {
-    if batch.len() < COPY_BELOW || batch.len() < keeps_alive / 2 {
+    if batch.len() < limits().copied_batch_bytes || batch.len() < keeps_alive / 2 {
         let mut copy = BytesMut::with_capacity(batch.len());
         copy.extend_from_slice(&header.to_bytes());
         copy.extend_from_slice(&batch[HEADER_LEN..]);

@@ -16,18 +16,12 @@ use crate::store::{
     Append, Operation, PartResult, PendingDrain, PlacedPart, Progress, QueuedPart, Source, Store,
 };
 use log::AppendBatch;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey, REMOTE_LOG_METADATA_TOPIC, Timestamp};
 use protocol::ErrorCode;
 use runtime::{Acks, Disk};
 use storage::disk_full::DISK_FULL;
-
-/// Maximum batches in one write. With the limits per batch, this keeps a write well within the log's own
-/// limits.
-const WRITE_BATCHES_MAX: usize = 32;
-
-/// Maximum bytes in one write, unless a single batch is larger.
-const WRITE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Whether a part is neither a coordinator's write nor a transaction marker, which may use the disk reserve.
 fn has_client_records(part: &ProducePart) -> bool {
@@ -139,9 +133,9 @@ impl Requests {
                 bytes += part.batch.len();
                 parts.push(((request, part.slot), part));
             }
-            let has_room = !has_request_quota && parts.len() < WRITE_BATCHES_MAX;
+            let has_room = !has_request_quota && parts.len() < limits().write_batches;
             let fits = |next: &QueuedPart| {
-                !next.has_request_quota && bytes + next.part.batch.len() <= WRITE_BYTES_MAX
+                !next.has_request_quota && bytes + next.part.batch.len() <= limits().write_bytes
             };
             next =
                 store.take_if(key, |next| matches!(next, Operation::Produce(next) if has_room && fits(next)));

@@ -9,6 +9,7 @@
 //! shard does not hold the budget forever.
 
 use bytes::Bytes;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use std::collections::{BTreeMap, VecDeque};
@@ -57,7 +58,7 @@ pub struct TailCache {
     /// Each tail is contiguous: an entry's `base` is at or above the `end` of the one before it.
     tails: BTreeMap<PartitionKey, VecDeque<Entry>>,
     /// Eviction order: one element per entry, oldest first. Elements of dropped entries stay until they reach
-    /// the front or outnumber the live ones: `entries <= order.len() <= 2 * entries + STALE_MAX`.
+    /// the front or outnumber the live ones by more than `Limits::tail_cache_stale_entries`.
     order: VecDeque<EvictionSlot>,
     entries: usize,
 }
@@ -76,9 +77,6 @@ const KEPT_FOR: Duration = Duration::from_secs(30);
 
 /// Extra delay that lets entries expire in groups.
 const SLACK: Duration = Duration::from_secs(1);
-
-/// How many elements of `order` may be stale before it is swept, beyond one for each that is not.
-const STALE_MAX: usize = 64;
 
 /// Overhead of an entry in bytes: its slots in two queues, which grow by doubling (the second holds up to two
 /// elements for each entry), and the allocator overhead of its two buffers.
@@ -111,7 +109,7 @@ impl TailCache {
         self.order.push_back(EvictionSlot { partition, base: entry.base, at: now });
         tail.push_back(entry);
         self.entries += 1;
-        if self.order.len() > 2 * self.entries + STALE_MAX {
+        if self.order.len() > 2 * self.entries + limits().tail_cache_stale_entries {
             self.sweep();
         }
     }
@@ -224,7 +222,7 @@ impl TailCache {
 
 /// Releases a queue's unused capacity, at amortized constant cost.
 fn shrink_queue<T>(queue: &mut VecDeque<T>) {
-    if queue.capacity() > SHRINK_FACTOR * queue.len() + STALE_MAX {
+    if queue.capacity() > SHRINK_FACTOR * queue.len() + limits().tail_cache_stale_entries {
         queue.shrink_to(2 * queue.len());
     }
 }

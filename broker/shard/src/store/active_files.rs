@@ -2,6 +2,7 @@
 //! was removed or replaced writes it back, in a job.
 
 use super::stored_log::Logs;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{Disk, DiskErrorKind};
@@ -9,8 +10,6 @@ use std::ops::Bound;
 
 /// The time between two checks.
 const INTERVAL: Duration = Duration::from_secs(2);
-/// The files of one check. The next check continues with the others.
-const FILES_MAX: usize = 1024;
 
 /// The schedule of the checks.
 #[derive(Debug)]
@@ -46,8 +45,10 @@ impl ActiveFileChecks {
         }
         let attached = logs.0.range((self.from, Bound::Unbounded)).filter(|(_, it)| it.job.is_none());
         let open = attached.filter_map(|(key, it)| it.open_segment().map(|(path, len)| (path, (*key, len))));
-        let (paths, logs): (Vec<_>, Vec<_>) = open.take(FILES_MAX).unzip();
-        self.from = logs.get(FILES_MAX - 1).map_or(Bound::Unbounded, |(key, _)| Bound::Excluded(*key));
+        let (paths, logs): (Vec<_>, Vec<_>) = open.take(limits().active_file_checks).unzip();
+        self.from = logs
+            .get(limits().active_file_checks - 1)
+            .map_or(Bound::Unbounded, |(key, _)| Bound::Excluded(*key));
         self.is_running = !logs.is_empty();
         let disk = disk.clone();
         self.is_running.then_some(async move {

@@ -13,6 +13,7 @@ use super::state::{NotApplied, Report, Store};
 use super::stored_log::NO_LIMIT;
 use log::{AppendBatch, AppendError, Preparation};
 use model::config::Durability;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{Disk, DiskError, Event};
@@ -33,7 +34,7 @@ impl Append {
         let (Source::Leader(decision, _), Some(last)) = (&self.source, self.batches.last()) else {
             return false;
         };
-        last.header.next_offset() <= decision.response.high_watermark && self.bytes() > log::TICKET_BYTES_MAX
+        last.header.next_offset() <= decision.response.high_watermark && self.bytes() > limits().ticket_bytes
     }
 }
 
@@ -70,7 +71,7 @@ impl<D: Disk> Store<D> {
         let wants_journal = self.scheduler.plan_append(key, bytes as u64, log.journal_backlog() as u64, now);
         // A write during the log's fsync would cost that fsync a commit of the file system of its own.
         let waits_for_fsync = !wants_journal
-            && bytes <= log::TICKET_BYTES_MAX
+            && bytes <= limits().ticket_bytes
             && stored.config.durability() == Durability::Durable;
         let is_durable_soon = log.choose_journal(bytes, wants_journal) || waits_for_fsync;
         if !(is_durable_soon && self.scheduler.may_buffer(bytes as u64, now)) {

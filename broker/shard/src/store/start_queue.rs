@@ -2,13 +2,12 @@
 //! runs at a time.
 
 use super::stored_log::StoredLog;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use runtime::Disk;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of logs whose files one task removes. Each needs a few directory fsyncs.
-const REMOVED_AT_ONCE_MAX: usize = 8;
 /// Delay of the write of a segment list, so that a log that rolls often writes it rarely.
 const LISTING_DELAY: Duration = Duration::from_secs(1);
 
@@ -57,7 +56,7 @@ impl StartQueue {
     /// Removes the entries for one task: each log with the offset below which it has garbage.
     pub(super) fn take_due(&mut self, now: Instant) -> BTreeMap<PartitionKey, Offset> {
         let mut due: BTreeMap<PartitionKey, Offset> = BTreeMap::new();
-        while due.len() < REMOVED_AT_ONCE_MAX
+        while due.len() < limits().removal_logs
             && let Some(entry) = self.garbage.first_entry()
             && entry.key().0 <= now
         {

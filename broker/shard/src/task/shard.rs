@@ -21,6 +21,7 @@ use crate::store::{
     Store,
 };
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::{Instant, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use runtime::Runtime;
@@ -32,8 +33,6 @@ use tokio::sync::mpsc;
 
 /// Capacity of a shard's inbox. Further senders wait.
 pub const INBOX_MAX: usize = 1024;
-/// Messages that a shard takes from its inbox at once.
-const DRAIN_MAX: usize = 256;
 
 pub struct Shard<R: Runtime> {
     rt: R,
@@ -101,7 +100,7 @@ impl<R: Runtime> Shard<R> {
                     return Some(inbox);
                 }
                 outcome = self.io.next(self.store.watches_journal()) => self.io_ended(outcome),
-                count = inbox.recv_many(&mut received, DRAIN_MAX), if self.store.has_room() => if count == 0 { return None },
+                count = inbox.recv_many(&mut received, limits().inbox_messages), if self.store.has_room() => if count == 0 { return None },
                 () = timer.until(deadline) => {}
             }
             for message in received.drain(..) {

@@ -2,9 +2,7 @@
 
 use super::*;
 use log::Retention;
-
-/// The number of segments that one removal deletes at most.
-const REMOVAL_SEGMENTS_MAX: usize = 16;
+use model::limits::limits;
 
 impl Partition {
     /// Waits for the work that must not run beside a truncation or a reset.
@@ -138,7 +136,7 @@ impl Partition {
     }
 
     fn begin_removal(&mut self, below: Offset) -> Outcome {
-        let ends = self.log.segment_bases().skip(1).take(REMOVAL_SEGMENTS_MAX);
+        let ends = self.log.segment_bases().skip(1).take(limits().removal_segments);
         let first = ends.filter(|end| *end <= below && !self.is_cleaning()).last();
         let removal = self.log.begin_removal(below);
         ensure_eq!(removal.is_some(), first.is_some(), "whether segments below {below} are removed");

@@ -3,10 +3,9 @@
 use super::*;
 use bytes::{Buf, Bytes};
 use log::{ReadBatches, ReadError, Slice, TimedOffset};
+use model::limits::limits;
 use records::batch::{BatchHeader, split};
 
-/// A smaller read never returns a range of a file.
-const RANGE_BYTES_MIN: u64 = 64 << 10;
 const MARK_SUFFIX: &str = ".indexed.deleted";
 
 /// A read that may run after the log has changed.
@@ -130,12 +129,12 @@ impl Partition {
         for (batches, batch) in (1..).zip(self.expected.from(start).iter().rev()) {
             self.check_read(self.plan_read(batch.base_offset.max(start), end, 1, true))?;
             self.check_read(self.plan_read(batch.last_offset(), end, batch.bytes.len(), false))?;
-            if self.log.size_bytes() > RANGE_BYTES_MIN {
+            if self.log.size_bytes() > limits().file_range_bytes as u64 {
                 let from = self.expected.offset(Position { back: batches + 3, plus: 0 });
                 let read = self.plan_read(
                     from,
                     batch.last_offset(),
-                    (1 + batches % 4) * RANGE_BYTES_MIN as usize,
+                    (1 + batches % 4) * limits().file_range_bytes,
                     false,
                 );
                 self.check_read(PlannedRead { prefers_range: true, ..read })?;

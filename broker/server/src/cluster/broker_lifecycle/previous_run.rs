@@ -17,10 +17,11 @@
 use super::{Lifecycle, RETRY_BACKOFF};
 use crate::cluster::controller_channel::ControllerTarget;
 use crate::cluster::lifecycle_error::{AttemptError, LifecycleError, from_link_error, no_controller};
-use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
+use crate::cluster::lost_replicas::{self};
 use controller::{BrokerRegistration, ClusterImage};
 use kraft::capabilities::Capability;
 use log::{IncompleteReplicas, LastOnline, PartitionName, Registrations};
+use model::limits::limits;
 use model::{BrokerEpoch, BrokerId, PartitionKey, Uuid};
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -159,7 +160,7 @@ impl<R: Runtime> Lifecycle<R> {
             recreated.contains(&key) || incomplete.iter().any(|listed| is_listed(key, name, listed))
         });
         let began = self.rt.now();
-        let mut chunks = keys.chunks(REQUEST_PARTITIONS_MAX).peekable();
+        let mut chunks = keys.chunks(limits().assignment_partitions).peekable();
         while let Some(keys) = chunks.peek() {
             match self.report(keys).await {
                 Ok(()) => _ = chunks.next(),

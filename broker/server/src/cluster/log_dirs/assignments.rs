@@ -11,8 +11,9 @@
 
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
 use crate::cluster::lifecycle_error::{AttemptError, from_rejection, no_controller};
-use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
+use crate::cluster::lost_replicas::{self};
 use controller::{AssignDirectories, Changes, ClusterImage, Partition};
+use model::limits::limits;
 use model::time::{Duration, controller_backoff};
 use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, PartitionKey};
 use runtime::Runtime;
@@ -63,7 +64,7 @@ impl Unreported {
     fn take(&self) -> BTreeMap<PartitionKey, DirectoryId> {
         let mut taken = BTreeMap::new();
         // The image and the placements are published before a key is added.
-        while taken.len() < REQUEST_PARTITIONS_MAX
+        while taken.len() < limits().assignment_partitions
             && let Some(key) = self.keys.with(BTreeSet::pop_first)
         {
             taken.extend(self.directory_to_report(key).map(|id| (key, id)));

@@ -14,6 +14,7 @@ use super::{DirEvent, DirEvents, Disks};
 use controller::ClusterImage;
 use log::{LogCopy, LogCopyError, PartitionName, RenameReason, partition_metadata};
 use model::config::BrokerSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
@@ -31,8 +32,8 @@ use sync::{Generations, Snapshot};
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, info, warn};
 
-/// The limits of a step's size. Between them it is a quarter of the throttle.
-const STEP_BYTES: (f64, f64) = (4096.0, 1_048_576.0);
+/// The smallest step. Up to `Limits::move_step_bytes`, a step is a quarter of the throttle.
+const STEP_BYTES_MIN: f64 = 4096.0;
 /// A round that takes at most this time, or copies at most this many bytes, is followed by the switch.
 const LAST_ROUND: (Duration, u64) = (Duration::from_millis(250), 1 << 20);
 /// Backoff while the log, the metadata or the space is not ready.
@@ -405,7 +406,8 @@ impl<R: Runtime> Mover<R> {
         if let Some(delay) = self.rate.delay(self.charged, self.rt.now()) {
             return Ok(delay);
         }
-        let bytes_max = (self.rate.bytes_per_second() / 4.0).clamp(STEP_BYTES.0, STEP_BYTES.1) as usize;
+        let bytes_max = (self.rate.bytes_per_second() / 4.0)
+            .clamp(STEP_BYTES_MIN, limits().move_step_bytes as f64) as usize;
         if !self.dir.space.has_room_for_copy(0) {
             return Ok(self.blocked("the target directory is almost full"));
         }

@@ -26,6 +26,7 @@
 use crate::cluster::local_replicas::LocalReplicas;
 use controller::{ClusterImage, PartitionChange};
 use log::{LogCopy, LogCopyError, PartitionName, RenameReason};
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, PartitionKey};
 use runtime::{Disk, DiskError, Event, OfflineReason, Runtime};
@@ -42,9 +43,6 @@ use tracing::{error, info, warn};
 
 /// Maximum time for the last round of the copy, during which the log is closed.
 const LAST_ROUND_MAX: Duration = Duration::from_secs(10);
-
-/// The size of a step of that round.
-const STEP_BYTES: usize = 1 << 20;
 
 /// A mover's request, once its copy has caught up.
 pub(crate) struct SwitchRequest<D: Disk> {
@@ -166,7 +164,7 @@ async fn promote<R: Runtime>(
     let last_round = async {
         source.dir.failure.check().map_err(LogCopyError::Source)?;
         copy.plan(None).await?;
-        while copy.step(STEP_BYTES).await?.is_some() {}
+        while copy.step(limits().move_step_bytes).await?.is_some() {}
         Ok(())
     };
     let copied = tokio::select! { biased;

@@ -1,11 +1,12 @@
 //! Passes fetched data to the shards. The fetcher does not wait for them, so a slow shard delays only its own
-//! partitions, until the data in its inbox reaches [`PENDING_KIB_MAX`].
+//! partitions, until the data in its inbox reaches `Limits::fetcher_pending_kib`.
 //!
 //! A shard replies only if a partition does not continue in the usual way: without records it keeps its
 //! position, and after a small append the position arrives as an assignment.
 
 use super::session::FollowerSession;
 use model::PartitionKey;
+use model::limits::limits;
 use shard::handle::Shards;
 use shard::messages::Message;
 use shard::messages::replica::{
@@ -15,9 +16,6 @@ use shard::messages::replica::{
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, mpsc};
-
-/// Maximum size of the responses that a shard has not applied yet. A larger response waits for all others.
-const PENDING_KIB_MAX: usize = 8 * 1024;
 
 /// What a partition of a response counts towards that limit, beside its records.
 const PART_BYTES: usize = 256;
@@ -49,7 +47,7 @@ type Reply = Vec<(HandedPart, FetchContinuation)>;
 /// One fetcher's connection to the shards.
 pub(super) struct HandOver {
     shards: Shards,
-    /// The unused part of [`PENDING_KIB_MAX`].
+    /// The unused part of `Limits::fetcher_pending_kib`.
     budget: Arc<Semaphore>,
     /// Size limit: one for each part of a pending response.
     replies: (mpsc::UnboundedSender<Reply>, mpsc::UnboundedReceiver<Reply>),
@@ -57,7 +55,7 @@ pub(super) struct HandOver {
 
 impl HandOver {
     pub(super) fn new(shards: Shards) -> HandOver {
-        let budget = Arc::new(Semaphore::new(PENDING_KIB_MAX));
+        let budget = Arc::new(Semaphore::new(limits().fetcher_pending_kib));
         HandOver { shards, budget, replies: mpsc::unbounded_channel() }
     }
 
@@ -75,7 +73,7 @@ impl HandOver {
                 ReplicatedPayload::Records(records) if records.is_empty() => Content::Offsets,
                 ReplicatedPayload::Records(records) => {
                     bytes += records.len();
-                    if records.len() <= log::TICKET_BYTES_MAX {
+                    if records.len() <= limits().ticket_bytes {
                         Content::SmallRecords
                     } else {
                         Content::Other
@@ -96,7 +94,7 @@ impl HandOver {
             handed.push(HandedPart { partition, requested, number, content });
         }
         // Each part keeps the whole response allocated.
-        let kib = bytes.div_ceil(1024).min(PENDING_KIB_MAX) as u32;
+        let kib = bytes.div_ceil(1024).min(limits().fetcher_pending_kib) as u32;
         let permit = self.budget.clone().acquire_many_owned(kib).await;
         let permit = Arc::new(permit.expect("the semaphore is never closed"));
         for (shard, (parts, handed)) in by_shard {

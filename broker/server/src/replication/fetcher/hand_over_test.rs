@@ -71,7 +71,7 @@ fn usual_steps_do_not_wake_the_fetcher() {
 #[test]
 fn next_fetch_waits_for_a_large_append_but_not_for_its_fsync() {
     let mut fixture = Fixture::new();
-    assert!(fixture.send(1, 0, log::TICKET_BYTES_MAX + 1) && fixture.session.is_awaiting());
+    assert!(fixture.send(1, 0, limits().ticket_bytes + 1) && fixture.session.is_awaiting());
     assert!(fixture.reply(0, FetchContinuation::Later));
     assert!(!fixture.session.is_awaiting() && fixture.session.is_processing());
 }

@@ -23,6 +23,7 @@ use controller::ClusterImage;
 use kraft::node_client::NodeClient;
 use kraft::node_security::NodeSecurity;
 use model::config::{BrokerSettings, RequestSettings};
+use model::limits::limits;
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey};
 use replica_fetcher::{PositionUpdate, ReplicaFetcher};
 use routes::{FetcherId, Routes};
@@ -36,9 +37,6 @@ use std::sync::Arc;
 use storage::disk_space::DiskSpaceMonitor;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc};
-
-/// Assignments that the manager takes from its channel at once.
-const DRAIN_MAX: usize = 256;
 
 /// This broker's identity and its view of the cluster.
 #[derive(Clone)]
@@ -118,7 +116,7 @@ impl<R: Runtime> FetcherManager<R> {
                     changed.set(image_changed.notified());
                     self.resize().await;
                 }
-                received = receiver.assignments.recv_many(&mut assignments, DRAIN_MAX) => {
+                received = receiver.assignments.recv_many(&mut assignments, limits().inbox_messages) => {
                     if received == 0 {
                         return;
                     }
