@@ -12,8 +12,9 @@ use std::{env, fs, io};
 /// If this variable is set, the simulator never uses the checkout that it was built in.
 const STANDALONE: &str = "TIDEMARK_SIM_STANDALONE";
 
-/// The folders that the simulator reads, and the extension of their files.
-const FOLDERS: [(&str, &str); 4] = [
+/// The folders that the simulator reads, and the end of their files' names.
+const FOLDERS: [(&str, &str); 5] = [
+    ("scenarios", "corpus.txt"),
     ("scenarios", ".toml"),
     ("scenarios/swarm", ".toml"),
     ("scenarios/known", ".json"),

@@ -17,7 +17,7 @@ mod blind_results;
 mod check;
 mod copy;
 pub(crate) mod file;
-mod generated;
+pub(crate) mod generated;
 mod hunt;
 mod plant;
 mod results;

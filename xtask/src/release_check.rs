@@ -45,13 +45,10 @@ const STAGES: &[Stage] = &[
     Stage { name: "soak", commands: &["xtask chaos soak"] },
     Stage { name: "compare", commands: &["xtask chaos compare"] },
     Stage { name: "mutants", commands: &["xtask mutants"] },
-    Stage {
-        name: "hunt",
-        commands: &["xtask simulate --cpu-seconds 7200 --keep-going --results target/release-hunt.jsonl"],
-    },
+    Stage { name: "hunt", commands: &["xtask simulate corpus"] },
     Stage {
         name: "effects",
-        commands: &["xtask simulate merge --require-effects target/release-hunt.jsonl"],
+        commands: &["xtask simulate merge --require-effects target/corpus/results.jsonl"],
     },
     Stage {
         name: "installs",

@@ -19,11 +19,11 @@ const COMMANDS: &[&str] =
     &["app", "serve", "replay", "print", "check-history", "merge", "report", "trace", "diff"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
-    if args.first().is_some_and(|first| first == "coverage") {
-        return crate::coverage::run(&args[1..]);
-    }
-    if args.first().is_some_and(|first| first == "effects") {
-        return crate::ci::list_effects(&args[1..]);
+    match args.first().map(String::as_str) {
+        Some("corpus") => return crate::mutants::generated::corpus::run(&args[1..]),
+        Some("coverage") => return crate::coverage::run(&args[1..]),
+        Some("effects") => return crate::ci::list_effects(&args[1..]),
+        _ => {}
     }
     let mut args = args.to_vec();
     let profile = match args.iter().take_while(|arg| *arg != "--").position(|arg| arg == "--profile") {

@@ -1,10 +1,12 @@
 //! Draws cases from a seed, runs them on a [`Machine`], and shrinks the first one that fails.
 //!
 //! A case is a setup and a list of operations. Each case has its own weights for the kinds of operation, and
-//! omits some kinds, so that the others reach deeper states.
+//! omits some kinds, so that the others reach deeper states. Each seed makes a quarter of the
+//! [`Limits`] small.
 
 use crate::CoreRun;
 use crate::check::{Checked, Violation};
+use model::limits::Limits;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -93,6 +95,11 @@ impl Plan<'_> {
 }
 
 pub(crate) fn run<M: Machine>(mut plan: Plan) -> CoreRun {
+    // A runner of their own leaves the cases of a seed the same if a limit is added.
+    let mut of_limits = runner(!plan.seed);
+    let small = Vec::from_iter(Limits::draw(|_, bound| of_limits.rng().next_u64() % bound));
+    plan.trace("limits: ", &small);
+    Limits::with(small).expect("the values were drawn").install();
     let (setups, kinds) = (M::setup(), M::operations());
     let weights: Vec<u32> = kinds.iter().map(|(weight, _)| *weight).collect();
     if let Some(took_effect) = &mut plan.took_effect {

@@ -11,6 +11,7 @@
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
 use model::config::WriteBufferSettings;
+use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionIndex, PartitionKey, TopicId, Uuid};
 use proptest::prelude::*;
@@ -19,7 +20,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 const LOGS: i32 = 20;
 const PAGE: u64 = 4096;
-const TICKET_BYTES_MAX: u64 = 256 << 10;
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -102,7 +102,7 @@ impl Logs for Directory {
     fn begin_journal(&mut self, key: PartitionKey) -> Option<usize> {
         let log = self.attached(key);
         let bytes = Some(log.end - log.issued)
-            .filter(|it| (1..=TICKET_BYTES_MAX).contains(it) && log.bypassed <= log.durable)?;
+            .filter(|it| (1..=limits().ticket_bytes as u64).contains(it) && log.bypassed <= log.durable)?;
         let before = log.clone();
         log.issued = log.end;
         self.journal.back_mut().expect("a plan adds a request").push((key, before));

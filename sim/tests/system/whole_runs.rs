@@ -4,9 +4,11 @@ use crate::harness::{self, Main, Outcome, world_params};
 use crate::runtime::run_seed;
 use crate::scenario::Scenario;
 use crate::scenario::distribution::Distribution;
+use crate::scenario::settings::RunSettings;
 use crate::scenario::variation::{Actions, vary};
 use crate::system;
 use crate::trace::TraceHash;
+use sim_harness::counts::{Category, Counts};
 use std::sync::Arc;
 
 fn scenario() -> Scenario {
@@ -34,18 +36,41 @@ fn same_scenario_gives_identical_run() {
     assert_ne!(outcome(&other, system::run_broker).0, first.0);
 }
 
+fn counts(scenario: Scenario) -> Counts {
+    let (seed, params) = (scenario.seed, world_params(&scenario));
+    let run = move |world| harness::run(world, scenario, Arc::new(system::run_broker), None);
+    let (outcome, counts) = run_seed(seed, params, run).unwrap().value;
+    assert_eq!(outcome.violations, []);
+    counts
+}
+
 #[test]
 fn variation_injects_its_fault() {
-    let observe = |scenario: Scenario| {
-        let (seed, params) = (scenario.seed, world_params(&scenario));
-        let run = move |world| harness::run(world, scenario, Arc::new(system::run_broker), None);
-        run_seed(seed, params, run).unwrap().value.1.observed
+    let fired = |scenario| counts(scenario).of(Category::FaultsFired).map(|(_, count)| count).sum::<u64>();
+    let original = Scenario { duration_ms: 20_000, ..scenario() };
+    let varied = (0..4).map(|number| fired(vary(&original, Actions::Own, number))).max();
+    assert_eq!(varied, Some(fired(original) + 1));
+}
+
+#[test]
+fn omitted_phase_restarts_no_broker() {
+    let starts = |omit_power_loss, omit_clean_restart| {
+        let mut scenario = Scenario { faults: Vec::new(), ..scenario() };
+        scenario.settings = RunSettings { omit_power_loss, omit_clean_restart, ..scenario.settings };
+        counts(scenario).of(Category::Events).find(|(name, _)| *name == "started").unwrap().1
     };
-    let original = observe(scenario());
-    let at = original.occurrences["Produce/None"].iter().min_by_key(|at| at.event.at_ms).unwrap();
-    let varied = observe(vary(&scenario(), &original.unfired, at, Actions::Own, "v1"));
-    assert!(!varied.unfired.iter().any(|name| name.starts_with("v1")), "{:?}", varied.unfired);
-    assert_ne!(varied.occurrences, original.occurrences);
+    assert_eq!(
+        [starts(false, false), starts(true, false), starts(false, true), starts(true, true)],
+        [3, 2, 2, 1]
+    );
+}
+
+#[test]
+fn small_limit_reaches_the_brokers() {
+    let small = Scenario { limits: [("ticket_bytes".to_owned(), 512)].into(), ..scenario() };
+    let (hash, small) = outcome(&small, system::run_broker);
+    assert_eq!(small.violations, []);
+    assert_ne!(hash, outcome(&scenario(), system::run_broker).0);
 }
 
 #[test]

@@ -5,6 +5,7 @@
 //! repeat a few of those.
 
 mod build;
+pub(crate) mod corpus;
 // Mutated crates call its functions. A probe runs outside the simulation, and may use files and atomics.
 #[allow(dead_code)]
 mod probe;
@@ -21,7 +22,7 @@ use runs::Runs;
 use sample::Sample;
 use score::Classes;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 const SAMPLE: usize = 300;
@@ -31,40 +32,56 @@ const SINCE: &str = "f3398f3e";
 
 pub(super) fn run(root: &Path, options: &Options) -> Outcome {
     let size = options.sample.map_or(SAMPLE, usize::from);
-    if size > probe::SITES_MAX {
-        return Err(format!("a sample has at most {} mutants", probe::SITES_MAX));
-    }
-    let clock = || SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
-    let (seed, profile) = (options.from.unwrap_or_else(clock), options.profile());
+    let (seed, profile) = (options.from.unwrap_or_else(seed_from_clock), options.profile());
     let paths = Vec::from_iter(options.paths.iter().map(String::as_str));
     let sample =
         Sample::draw(root, if paths.is_empty() { sample::AREAS } else { &paths }, SINCE, size, seed)?;
 
     let (drawn, population) = (sample.mutants.len(), sample.population);
     println!("building the simulator with {drawn} of {population} mutants (seed {seed}, profile {profile})");
-    let build = SharedBuild::of_simulator(root, profile)?;
-    let left_out = build::build(&build, root, &sample)?;
     let folder = cargo::target_dir().join("mutants/generated");
-    let failed = |why| format!("{}: {why}", folder.display());
-    if folder.exists() {
-        std::fs::remove_dir_all(&folder).map_err(failed)?;
-    }
-    let binary = folder.join("tidemark-sim-shared");
-    std::fs::create_dir_all(&folder).map_err(failed)?;
-    std::fs::copy(simulate::binary(&build.target(), profile), &binary).map_err(failed)?;
+    let (_build, binary, left_out) = build_simulator(root, &sample, profile, &folder)?;
 
     let cpu_seconds = options.cpu_seconds.map_or(CPU_SECONDS, u32::from);
     let runs = hunt(&binary, &folder, seed, cpu_seconds, options.jobs())?;
     let classes = classify(&sample, &left_out, &runs, &binary, options.jobs())?;
     let lines = classes.iter().map(|(number, class)| score::line(&sample, *number, class) + "\n");
     let details = folder.join("mutants.txt");
-    std::fs::write(&details, String::from_iter(lines)).map_err(failed)?;
+    std::fs::write(&details, String::from_iter(lines))
+        .map_err(|why| format!("{}: {why}", details.display()))?;
     println!("\n{}", score::table(&sample, &classes));
     println!("commit {}, seed {seed}, profile {profile}", cargo::commit());
     println!("{drawn} of {population} mutants were drawn, and {} of them do not compile", left_out.len());
     println!("the hunt had {} runs in {cpu_seconds} CPU s, and {} failed", runs.count(), runs.failed);
     println!("the result of each mutant: {}", details.display());
     Ok(())
+}
+
+fn seed_from_clock() -> u64 {
+    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64)
+}
+
+/// Builds the simulator with a sample's probes, empties `folder` and copies the binary there. Also returns
+/// the numbers of the mutants that do not compile.
+fn build_simulator(
+    root: &Path,
+    sample: &Sample,
+    profile: &str,
+    folder: &Path,
+) -> Result<(SharedBuild, PathBuf, BTreeSet<usize>), String> {
+    if sample.mutants.len() > probe::SITES_MAX {
+        return Err(format!("a sample has at most {} mutants", probe::SITES_MAX));
+    }
+    let build = SharedBuild::of_simulator(root, profile)?;
+    let left_out = build::build(&build, root, sample)?;
+    let failed = |why| format!("{}: {why}", folder.display());
+    if folder.exists() {
+        std::fs::remove_dir_all(folder).map_err(failed)?;
+    }
+    let binary = folder.join("tidemark-sim-shared");
+    std::fs::create_dir_all(folder).map_err(failed)?;
+    std::fs::copy(simulate::binary(&build.target(), profile), &binary).map_err(failed)?;
+    Ok((build, binary, left_out))
 }
 
 /// Hunts without a mutant, and saves every run.

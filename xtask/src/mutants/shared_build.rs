@@ -50,6 +50,11 @@ impl SharedBuild {
         SharedBuild::new(root, &cargo::target_dir().join("mutants/build"), &arguments)
     }
 
+    /// The copy of the tree.
+    pub(super) fn tree(&self) -> PathBuf {
+        self.folder.join("tree")
+    }
+
     /// Cargo's output directory.
     pub(super) fn target(&self) -> PathBuf {
         self.folder.join("target")
@@ -90,7 +95,7 @@ impl SharedBuild {
     /// their switches, so that cargo does not compile lower crates again.
     pub(super) fn build_alone(&self, mutant: &Mutant) -> Result<(), String> {
         let mutated = mutant.apply(&read(&self.root.join(&mutant.file))?)?;
-        let path = self.folder.join("tree").join(&mutant.file);
+        let path = self.tree().join(&mutant.file);
         let write =
             |text| std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()));
         let shared = read(&path)?;
@@ -102,7 +107,7 @@ impl SharedBuild {
 
     /// Builds a copy in which these files have another text.
     pub(super) fn compile_edited(&self, edited: &BTreeMap<&str, &str>) -> Result<Option<Errors>, String> {
-        copy::refresh(&self.root, &self.folder.join("tree"), edited)?;
+        copy::refresh(&self.root, &self.tree(), edited)?;
         self.compile()
     }
 
@@ -120,7 +125,7 @@ impl SharedBuild {
             files.insert(file, switch::plant(original, &own));
         }
         let edited = files.iter().map(|(file, switched)| (*file, switched.text.as_str())).collect();
-        copy::refresh(&self.root, &self.folder.join("tree"), &edited)?;
+        copy::refresh(&self.root, &self.tree(), &edited)?;
         Ok(files)
     }
 
@@ -145,7 +150,7 @@ impl SharedBuild {
             // In the copy, cargo would add the flags of its config file to those of the root's.
             .current_dir(&self.root)
             .arg("--manifest-path")
-            .arg(self.folder.join("tree/Cargo.toml"))
+            .arg(self.tree().join("Cargo.toml"))
             .env("CARGO_TARGET_DIR", self.target())
             .output()
             .map_err(|error| format!("cargo: {error}"))?;

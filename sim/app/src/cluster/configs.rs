@@ -47,7 +47,7 @@ pub(super) fn scenario(setup: &Setup) -> Scenario {
     let configs = defaults.chain(setup.configs.clone()).collect();
     let link = LinkParams { latency: Latency::uniform(20, 60), ..NetParams::default().link };
     let call = Latency::uniform(2, 20);
-    let (settings, clients, faults, liveness, scheduler, budget, extremes, transactions, expected) =
+    let (settings, limits, clients, faults, liveness, scheduler, budget, extremes, transactions, expected) =
         Default::default();
     Scenario {
         name: "application".into(),
@@ -70,7 +70,9 @@ pub(super) fn scenario(setup: &Setup) -> Scenario {
         },
         duration_ms: 0,
         quiesce_ms: RECOVERY_MS,
+        streams: None,
         settings,
+        limits,
         clients,
         faults,
         liveness,

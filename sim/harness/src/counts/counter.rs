@@ -1,15 +1,12 @@
 //! Collects the counts during a run. Its keys are numbers, which get their names when the run has ended.
 
 use super::responses::{Response, Responses};
-use super::{Category, Counts, Effects, names};
-use model::{BrokerId, TopicId};
+use super::{Category, Counts, names};
+use model::TopicId;
 use runtime::Event;
 use sim_checkers::checkers::RuleCount;
-use sim_checkers::time::{Instant, whole_ms};
 use sim_runtime::net::{SocketCall, Transfer};
-use sim_runtime::random::Stream;
 use sim_runtime::runtime::NodeId;
-use sim_scenario::scenario::variation::{EventPosition, Observed, Occurrence};
 use sim_scenario::scenario::{Audit, ClientKind, EventKind, Scenario};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,60 +14,27 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Counter {
     sockets: Responses,
     /// By the machine that gets the response.
-    responses: BTreeMap<(NodeId, Response), Count>,
-    events: BTreeMap<(EventKind, Option<TopicId>), Count>,
+    responses: BTreeMap<(NodeId, Response), u64>,
+    events: BTreeMap<(EventKind, Option<TopicId>), u64>,
     /// The events that have a name of their own.
-    rare_events: BTreeMap<String, Count>,
+    rare_events: BTreeMap<String, u64>,
     /// The names of the injected faults.
     fired: BTreeSet<String>,
     machines: BTreeMap<NodeId, Machine>,
     internal_topics: BTreeMap<TopicId, String>,
-    /// Chooses the sample of each count.
-    stream: Stream,
 }
 
 #[derive(Default)]
 struct Machine {
     name: String,
     socket_writes: u64,
-    /// A broker's latest event, if that was in the fault phase, and its true time.
-    last_event: Option<(EventPosition, Instant)>,
-    /// The number of events of each kind in the millisecond of `last_event`.
-    in_millisecond: [u32; EventKind::ALL.len()],
-}
-
-impl Machine {
-    fn occurrence(&self, now: Instant, api_key: Option<i16>) -> Option<Occurrence> {
-        let (event, at) = self.last_event?;
-        Some(Occurrence { event, after_us: (now - at).as_nanos().div_ceil(1000) as u64, api_key })
-    }
-}
-
-#[derive(Default)]
-struct Count {
-    total: u64,
-    in_fault_phase: u64,
-    /// One of the occurrences in the fault phase, each with the same probability.
-    sample: Option<Occurrence>,
-}
-
-impl Count {
-    fn add(&mut self, occurrence: Option<Occurrence>, stream: &mut Stream) {
-        self.total += 1;
-        if occurrence.is_some() {
-            self.in_fault_phase += 1;
-            if stream.below(self.in_fault_phase) == 0 {
-                self.sample = occurrence;
-            }
-        }
-    }
 }
 
 impl Counter {
-    pub(crate) fn new(stream: Stream) -> Counter {
+    pub(crate) fn new() -> Counter {
         let (responses, events, rare_events, fired, machines, internal_topics) = Default::default();
         let sockets = Responses::new();
-        Counter { sockets, responses, events, rare_events, fired, machines, internal_topics, stream }
+        Counter { sockets, responses, events, rare_events, fired, machines, internal_topics }
     }
 
     pub(crate) fn name_machine(&mut self, node: NodeId, name: &str) {
@@ -89,47 +53,20 @@ impl Counter {
 
     /// Counts a step of a move between log directories.
     pub(crate) fn unreported_step(&mut self, kind: EventKind) {
-        self.events.entry((kind, None)).or_default().add(None, &mut self.stream);
-    }
-
-    /// Stops sampling, because no later occurrence can trigger a fault.
-    pub(crate) fn end_fault_phase(&mut self) {
-        self.machines.values_mut().for_each(|machine| machine.last_event = None);
+        *self.events.entry((kind, None)).or_default() += 1;
     }
 
     pub(crate) fn socket_call(&mut self, call: &SocketCall<'_>) {
         let Transfer::Written { from, to, .. } = call.transfer else {
             return self.sockets.read(call, &mut |_| {});
         };
-        let sender = self.machines.entry(from).or_default();
-        sender.socket_writes += 1;
-        self.sockets.read(call, &mut |response| {
-            let occurrence =
-                sender.occurrence(Instant(call.at_nanos), response.api_key().map(|api| api as i16));
-            self.responses.entry((to, response)).or_default().add(occurrence, &mut self.stream);
-        });
+        self.machines.entry(from).or_default().socket_writes += 1;
+        self.sockets.read(call, &mut |response| *self.responses.entry((to, response)).or_default() += 1);
     }
 
-    /// Counts a broker's event. `also` is its second kind, and `phase_began` is set in the fault phase.
-    pub(crate) fn event(
-        &mut self,
-        (node, broker): (NodeId, BrokerId),
-        event: &Event,
-        also: Option<EventKind>,
-        now: Instant,
-        phase_began: Option<Instant>,
-    ) {
-        let machine = self.machines.entry(node).or_default();
+    /// Counts a broker's event. `also` is its second kind.
+    pub(crate) fn event(&mut self, event: &Event, also: Option<EventKind>) {
         for kind in EventKind::of(event).into_iter().chain(also) {
-            if let Some(began) = phase_began {
-                let at_ms = whole_ms(now - began);
-                if machine.last_event.is_none_or(|(last, _)| last.at_ms != at_ms) {
-                    machine.in_millisecond.fill(0);
-                }
-                let nth = &mut machine.in_millisecond[kind as usize];
-                *nth += 1;
-                machine.last_event = Some((EventPosition { broker: broker.0, kind, at_ms, nth: *nth }, now));
-            }
             let count = match event {
                 Event::Fenced(reason) => self.rare_events.entry(format!("fenced/{reason:?}")).or_default(),
                 Event::DirectoryFailed { why, .. } => {
@@ -137,7 +74,7 @@ impl Counter {
                 }
                 _ => self.events.entry((kind, topic(event))).or_default(),
             };
-            count.add(machine.occurrence(now, None), &mut self.stream);
+            *count += 1;
         }
         let name = match event {
             Event::BrokerFenced { sign, .. } => format!("broker_fenced/{sign:?}"),
@@ -147,18 +84,13 @@ impl Counter {
             Event::AclsApplied { .. } => "acls_applied".to_owned(),
             _ => return,
         };
-        self.rare_events.entry(name).or_default().add(machine.occurrence(now, None), &mut self.stream);
+        *self.rare_events.entry(name).or_default() += 1;
     }
 
-    /// The effects of the run so far.
-    pub(crate) fn effects(&self, scenario: &Scenario, rules: &[RuleCount]) -> Effects {
-        let (mut counts, mut observed) = (Counts::default(), Observed::default());
-        let mut add = |category, name: String, count: &Count| {
-            counts.add(category, &name, count.total);
-            if let Some(sample) = count.sample {
-                observed.occurrences.entry(name).or_default().push(sample);
-            }
-        };
+    /// The counts of the run so far.
+    pub(crate) fn counts(&self, scenario: &Scenario, rules: &[RuleCount]) -> Counts {
+        let mut counts = Counts::default();
+        let mut add = |category, name: String, count: &u64| counts.add(category, &name, *count);
         for ((_, response), count) in &self.responses {
             add(Category::Responses, response.name(), count);
         }
@@ -174,13 +106,11 @@ impl Counter {
             counts.add(Category::FaultsDrawn, &name, 1);
             if self.fired.contains(&fault.name) {
                 counts.add(Category::FaultsFired, &name, 1);
-            } else {
-                observed.unfired.push(fault.name.clone());
             }
         }
         rules.iter().for_each(|rule| counts.add(Category::Rules, &names::rule(rule), rule.count));
         self.count_clients(scenario, &mut counts);
-        Effects { counts, observed }
+        counts
     }
 
     fn count_clients(&self, scenario: &Scenario, counts: &mut Counts) {
@@ -209,7 +139,7 @@ impl Counter {
                     } else {
                         Category::ClientErrors
                     };
-                    counts.add(category, &format!("{kind}/{}", response.api()), count.total);
+                    counts.add(category, &format!("{kind}/{}", response.api()), *count);
                 }
             }
         }

@@ -11,7 +11,6 @@ pub(crate) use names::variant;
 pub use names::{SUCCESS, TIMED, apis, bucket_behaviours, client_kinds, event_kinds, fault_kinds, rules};
 
 use serde::{Deserialize, Serialize};
-use sim_scenario::scenario::variation::Observed;
 use std::collections::BTreeMap;
 
 /// What a count is of. A slash separates the parts of a count's name.
@@ -76,13 +75,4 @@ impl Counts {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
-}
-
-/// What took effect in a run. It accompanies an [`Outcome`](crate::harness::Outcome).
-#[derive(Debug, Default)]
-pub struct Effects {
-    /// The counts of the whole run.
-    pub counts: Counts,
-    /// What a variation of the run can aim its faults at.
-    pub observed: Observed,
 }

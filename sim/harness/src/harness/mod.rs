@@ -35,7 +35,7 @@ pub use crate::recorder::{Completions, MachineInspector, Recorder};
 pub use broker::{BrokerSpec, Format, LogCommand, Main, SharedMain, Stop};
 pub use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 
-use crate::counts::{Category, Effects};
+use crate::counts::{Category, Counts};
 use crate::timeline::Timeline;
 use crate::workload::administrators::Targets;
 use crate::workload::{Batches, Client, ClientContext, Facts};
@@ -43,7 +43,7 @@ use broker::Broker;
 use extension::Extension;
 use model::time::{Duration, Instant};
 use model::{TopicId, Uuid};
-use phases::{PHASES, Phase, PhaseFailed, PhaseResult};
+use phases::{Phase, PhaseFailed, PhaseResult};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::support::conditions::Conditions;
 use sim_checkers::checkers::support::round::Round;
@@ -84,7 +84,7 @@ pub fn run(
     scenario: Scenario,
     main: SharedMain,
     timeline: Option<Timeline>,
-) -> Boxed<(Outcome, Effects)> {
+) -> Boxed<(Outcome, Counts)> {
     run_extended(world, scenario, Extension::default(), main, timeline)
 }
 
@@ -98,7 +98,7 @@ pub fn run_extended(
     extension: Extension,
     main: SharedMain,
     timeline: Option<Timeline>,
-) -> Boxed<(Outcome, Effects)> {
+) -> Boxed<(Outcome, Counts)> {
     Box::pin(run_scenario(world, scenario, extension, main, timeline))
 }
 
@@ -108,7 +108,8 @@ async fn run_scenario(
     extension: Extension,
     main: SharedMain,
     timeline: Option<Timeline>,
-) -> (Outcome, Effects) {
+) -> (Outcome, Counts) {
+    scenario.broker_limits().expect("the scenario is valid").install();
     let (triggers, timed) = Triggers::new(&scenario.faults);
     let mut checkers = Checkers::of_simulation(&Expected {
         budget: scenario.budget,
@@ -125,7 +126,7 @@ async fn run_scenario(
     recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
     let run = Run { extension, ..Run::new(world, recorder, scenario, main, timed) };
     run.recorder.watch_errors(&run.scenario.clients, &run.clients, &run.harness);
-    if run.play(PHASES).await.is_err() {
+    if run.play(&phases::of(&run.scenario)).await.is_err() {
         run.world.note("the run ended early");
     }
     let outcome = Outcome {
@@ -134,13 +135,13 @@ async fn run_scenario(
         peak: run.recorder.peak(),
         history: run.recorder.hash(),
     };
-    let mut effects = run.recorder.effects(&run.scenario);
+    let mut counts = run.recorder.counts(&run.scenario);
     let nodes = Vec::from_iter(run.brokers.iter().map(|broker| broker.node.clone()));
     for name in node_configs::overridden(&run.scenario, &nodes) {
-        effects.counts.add(Category::OverriddenConfigs, name, 1);
+        counts.add(Category::OverriddenConfigs, name, 1);
     }
-    tiering::count_faults(&run, &mut effects);
-    (outcome, effects)
+    tiering::count_faults(&run, &mut counts);
+    (outcome, counts)
 }
 
 /// Timed faults, keyed by milliseconds since the fault phase began.

@@ -37,7 +37,7 @@ pub(super) enum Phase {
     Damage,
 }
 
-pub(super) const PHASES: &[Phase] = &[
+const PHASES: &[Phase] = &[
     Phase::Start,
     Phase::Prepare,
     Phase::BeforeFaults,
@@ -58,6 +58,24 @@ pub(super) const PHASES: &[Phase] = &[
     Phase::Degraded,
     Phase::Damage,
 ];
+
+/// The phases that a scenario does not omit.
+pub(super) fn of(scenario: &Scenario) -> Vec<Phase> {
+    let settings = scenario.settings;
+    let is_omitted = |phase: &Phase| match phase {
+        // The bucket's faults end in that phase.
+        Phase::Idle => settings.omit_idle && !scenario.has_bucket(),
+        Phase::BeforePowerLoss
+        | Phase::PowerLoss
+        | Phase::ReadBack(Round::PowerLoss)
+        | Phase::Check(Round::PowerLoss) => settings.omit_power_loss,
+        Phase::CleanRestart | Phase::ReadBack(Round::CleanRestart) | Phase::Check(Round::CleanRestart) => {
+            settings.omit_clean_restart
+        }
+        _ => false,
+    };
+    PHASES.iter().copied().filter(|phase| !is_omitted(phase)).collect()
+}
 
 /// The hooks, in the order in which they run within a phase.
 const FEATURES: &[Hook] = &[

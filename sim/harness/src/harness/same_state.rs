@@ -20,11 +20,12 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
 }
 
 impl Run {
-    /// Describes the cluster once it is stable. Returns `None` after a violation, and in the scenarios in
-    /// which the state may change: with permanent packet loss, disks that lose data, or offsets that expire.
+    /// Describes the cluster once it is stable. Returns `None` after a violation, without a power loss, and
+    /// if the state may change: with permanent packet loss, disks that lose data, or offsets that expire.
     async fn describe_cluster(&self) -> Option<Facts> {
         let scenario = &self.scenario;
-        if scenario.net.link.loss_ppm > 0
+        if scenario.settings.omit_power_loss
+            || scenario.net.link.loss_ppm > 0
             || scenario.disk.lies
             || scenario.brokers.configs.contains_key("offsets.retention.minutes")
             || self.brokers.len() > BROKERS_MAX

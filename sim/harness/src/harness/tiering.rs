@@ -2,7 +2,7 @@
 //! the end, the harness deletes the topics or disables their tiering, and the bucket must become empty.
 
 use super::{Phase, PhaseResult, Run};
-use crate::counts::{self, Category, Effects};
+use crate::counts::{self, Category, Counts};
 use crate::workload::administrators::tiers;
 use model::time::Duration;
 use model::{BrokerId, Offset};
@@ -55,13 +55,13 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
     Ok(())
 }
 
-pub(super) fn count_faults(run: &Run, effects: &mut Effects) {
+pub(super) fn count_faults(run: &Run, all: &mut Counts) {
     if run.scenario.has_bucket() {
         for (fault, count) in run.bucket().faults() {
-            effects.counts.add(Category::Events, &format!("bucket_fault/{fault:?}"), count);
+            all.add(Category::Events, &format!("bucket_fault/{fault:?}"), count);
         }
         for (behaviour, count) in run.bucket().affected() {
-            effects.counts.add(Category::BucketBehaviours, &counts::variant(&behaviour), count);
+            all.add(Category::BucketBehaviours, &counts::variant(&behaviour), count);
         }
     }
 }

@@ -21,7 +21,6 @@ impl Recorder {
     /// Stops triggering faults.
     pub fn disarm(&self) {
         self.lock().inject = None;
-        self.lock().counter.end_fault_phase();
     }
 
     /// Records that a fault was injected into `broker`, which arms the faults that wait for that.

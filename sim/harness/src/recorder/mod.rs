@@ -24,7 +24,7 @@ mod voters;
 pub use history::Completions;
 pub use trace_records::MachineInspector;
 
-use crate::counts::{Counter, Effects};
+use crate::counts::{Counter, Counts};
 use crate::timeline::Timeline;
 use faults::InjectFault;
 use leader_appends::LeaderAppends;
@@ -89,7 +89,7 @@ impl Recorder {
         let inner = Inner {
             checkers,
             triggers,
-            counter: Counter::new(world.stream("counts")),
+            counter: Counter::new(),
             quorum_leaders: QuorumLeaders::default(),
             leader_appends: LeaderAppends::default(),
             hasher: TraceHasher::default(),
@@ -165,9 +165,9 @@ impl Recorder {
     }
 
     /// What has taken effect so far.
-    pub(crate) fn effects(&self, scenario: &Scenario) -> Effects {
+    pub(crate) fn counts(&self, scenario: &Scenario) -> Counts {
         let inner = self.lock();
-        inner.counter.effects(scenario, &inner.checkers.rule_counts())
+        inner.counter.counts(scenario, &inner.checkers.rule_counts())
     }
 
     /// All rules of the run's checkers, with their evaluations so far.

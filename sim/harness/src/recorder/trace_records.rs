@@ -109,8 +109,7 @@ impl Inner {
                 self.checkers.observe(now, &Seen::Event { broker, event });
                 self.show_violations();
                 let also = self.leader_appends.event(broker, event);
-                let phase_began = self.inject.is_some().then_some(self.chaos_began);
-                self.counter.event((record.node, broker), event, also, now, phase_began);
+                self.counter.event(event, also);
                 match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
                         let at_ms = whole_ms(now - self.chaos_began);

@@ -12,6 +12,7 @@ use std::path::PathBuf;
     version,
     args_override_self = true,
     after_help = "In a checkout:\n\
+                  `cargo xtask simulate corpus` rebuilds the corpus that divides a hunt's time.\n\
                   `cargo xtask simulate coverage` lists the code that a hunt does not execute.\n\
                   `cargo xtask simulate effects FILE…` lists what a named scenario reaches with every seed."
 )]
@@ -66,9 +67,9 @@ const SHRINK: &str = "Shrinking";
 // `run`, `print` and `shrink` accept the same options, and each ignores those that it does not use.
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// A scenario in scenarios/ or in FILE.toml, `swarm`, or a concrete scenario FILE.json. `run` also
-    /// accepts `regressions`, `known`, `core.NAME`, `cores`, and `all` for the regressions and every scenario
-    /// that is not marked heavy
+    /// A scenario in scenarios/ or in FILE.toml, `swarm`, a variation such as `swarm+v17`, or a concrete
+    /// scenario FILE.json. `run` also accepts `regressions`, `known`, `core.NAME`, `cores`, and `all` for the
+    /// regressions and every scenario that is not marked heavy
     pub name: String,
     /// Use only this seed
     #[arg(long, value_name = "S")]

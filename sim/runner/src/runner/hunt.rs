@@ -1,8 +1,7 @@
-//! The `hunt` command: runs the swarm, the named scenarios, variations of both and the cores, until a run
-//! fails without a known cause or the time is up.
+//! The `hunt` command: runs the swarm, the named scenarios, the cores, the stored runs and their
+//! variations, until a run fails without a known cause or the time is up.
 
 mod corpus;
-mod coverage;
 mod run;
 mod sources;
 
@@ -16,12 +15,11 @@ use super::{failure_groups, many, shrink};
 use corpus::Corpus;
 use run::Run;
 use sim_scenario::scenario::Scenario;
-use sim_scenario::scenario::variation::Actions;
 use sources::Sources;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 const DEFAULT_MINUTES: f64 = 5.0;
@@ -40,7 +38,6 @@ struct Hunt<'a> {
     schedule: Schedule,
     tally: Tally,
     results: ResultsFile,
-    corpus: Arc<Corpus>,
     known: &'a KnownCauses,
     /// A line for each known cause whose own scenario no longer shows it.
     outdated: Vec<String>,
@@ -56,16 +53,13 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     let from =
         arguments.from.unwrap_or_else(|| if arguments.shard.is_some() { 0 } else { seed_from_clock() });
     let shard = arguments.shard.unwrap_or((0, 1));
-    // A variation must not add a fault that `--without` has removed.
-    let corpus =
-        Arc::new(Corpus::new(if arguments.without.is_empty() { Actions::Any } else { Actions::Own }));
-    let sources = Sources::select(arguments, from.wrapping_add(shard.0), &corpus)?;
-    let weights: Vec<f64> = sources.all.iter().map(|(_, share)| *share).collect();
+    let sources = Sources::select(arguments, &Corpus::of_project()?, from)?;
+    let weights: Vec<f64> = sources.shares.iter().map(|share| share.weight).collect();
     let jobs = arguments.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from);
     let results_path = arguments.results.clone().unwrap_or_else(|| arguments.keep.join("results.jsonl"));
     let known = KnownCauses::of_project()?;
     let (schedule, results) = (Schedule::new(&weights, from, shard), ResultsFile::create(&results_path)?);
-    let mut hunt = Hunt::new(arguments, schedule, results, corpus, &known);
+    let mut hunt = Hunt::new(arguments, schedule, results, &known);
     println!("hunting in {}, from seed {from}, with {jobs} workers", sources.description);
     for entry in known.entries() {
         hunt.check_entry(entry, entry.run()?)?;
@@ -99,13 +93,10 @@ fn work(sources: &Sources, saved: Option<&Path>, hunt: &Mutex<Hunt<'_>>) -> Resu
     loop {
         let Some((index, seed)) = lock(hunt).next() else { return Ok(()) };
         let directory = saved.map(|saved| saved.join(format!("{index}-{seed}")));
-        let drawn = sources.all[index].0.draw(seed)?;
-        let run = drawn.map(|drawn| Run::execute(drawn, directory.as_deref())).transpose()?;
+        let run = Run::execute(sources.draw(index, seed)?, directory.as_deref())?;
         let mut hunt = lock(hunt);
-        hunt.schedule.finished(index, run.as_ref().map_or(0, |run| run.counted.result.cpu_nanos));
-        if let Some(run) = run {
-            hunt.record(run)?;
-        }
+        hunt.schedule.finished(index, run.counted.result.cpu_nanos);
+        hunt.record(run)?;
     }
 }
 
@@ -114,7 +105,6 @@ impl<'a> Hunt<'a> {
         arguments: &'a HuntArguments,
         schedule: Schedule,
         results: ResultsFile,
-        corpus: Arc<Corpus>,
         known: &'a KnownCauses,
     ) -> Hunt<'a> {
         Hunt {
@@ -123,7 +113,6 @@ impl<'a> Hunt<'a> {
             schedule,
             tally: Tally::default(),
             results,
-            corpus,
             known,
             outdated: Vec::new(),
             first_failure: None,
@@ -186,7 +175,6 @@ impl<'a> Hunt<'a> {
     }
 
     fn record(&mut self, Run { mut counted, scenario }: Run) -> Result<(), String> {
-        let observed = counted.observed.take();
         if !counted.result.violations.is_empty() {
             clear_progress();
             let known = self.known.mark(scenario.as_ref(), &mut counted);
@@ -198,8 +186,6 @@ impl<'a> Hunt<'a> {
             if counted.has_failed() && self.tally.failures.is_empty() {
                 self.first_failure = scenario;
             }
-        } else if let Some((scenario, observed)) = scenario.zip(observed) {
-            self.corpus.add(scenario, &counted, observed);
         }
         self.results.write(&counted)?;
         self.tally.add(counted);

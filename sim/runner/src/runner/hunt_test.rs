@@ -14,7 +14,7 @@ fn with_hunt(test: impl FnOnce(&mut Hunt<'_>)) -> String {
     let arguments::Command::Hunt(arguments) = command else { panic!("{command:?}") };
     let (path, known) = (dir.path().join("results.jsonl"), known());
     let (schedule, results) = (Schedule::new(&[1.0], 0, (0, 1)), ResultsFile::create(&path).unwrap());
-    test(&mut Hunt::new(&arguments, schedule, results, Arc::new(Corpus::new(Actions::Any)), &known));
+    test(&mut Hunt::new(&arguments, schedule, results, &known));
     std::fs::read_to_string(path).unwrap()
 }
 

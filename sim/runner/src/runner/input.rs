@@ -24,7 +24,7 @@ impl Input {
         }
     }
 
-    /// What can be kept in a file, shrunk and varied. A core is replayed by its name and seed instead.
+    /// What can be kept in a file and shrunk. A core is replayed by its name and seed instead.
     pub(super) fn scenario(&self) -> Option<&Scenario> {
         match self {
             Input::Cluster(scenario) => Some(scenario),

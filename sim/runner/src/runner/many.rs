@@ -112,7 +112,7 @@ impl Workers {
 
     fn run(&mut self, suite: &Suite, number: u64, twice: bool) -> Result<Run, String> {
         let input = suite.input(number)?;
-        let mut counted = CountedResult { observed: None, ..(self.fresh)(&input, suite.timeout())? };
+        let mut counted = (self.fresh)(&input, suite.timeout())?;
         if let Suite::Seeds(source) = suite {
             counted.features = source.features(number);
         }

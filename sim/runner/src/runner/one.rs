@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 use sim_checkers::checkers::{Usage, Violation};
-use sim_harness::counts::{Counts, Effects};
+use sim_harness::counts::Counts;
 use sim_harness::harness::extension::Extension;
 use sim_harness::harness::{self, Completions, Main};
 use sim_harness::timeline::Timeline;
 use sim_runtime::runtime::run_seed;
 use sim_scenario::scenario::Scenario;
-use sim_scenario::scenario::variation::{self, Observed};
+use sim_scenario::scenario::variation;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -54,15 +54,12 @@ pub struct CountedResult {
     /// Empty after a panic.
     #[serde(default)]
     pub counts: Counts,
-    /// A worker reports this to its hunt, and results files leave it out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub observed: Option<Observed>,
 }
 
 impl From<SeedResult> for CountedResult {
     fn from(result: SeedResult) -> CountedResult {
-        let (kept, known, features, counts, observed) = Default::default();
-        CountedResult { result, kept, known, features, counts, observed }
+        let (kept, known, features, counts) = Default::default();
+        CountedResult { result, kept, known, features, counts }
     }
 }
 
@@ -72,7 +69,7 @@ impl CountedResult {
         !self.result.violations.is_empty() && self.known.is_none()
     }
 
-    /// Whether a hunt has made the scenario from that of another run.
+    /// Whether the scenario is a variation of another.
     pub fn is_variation(&self) -> bool {
         variation::source(&self.result.name) != self.result.name
     }
@@ -111,13 +108,13 @@ pub fn run_extended(
     let (name, seed, params) = (scenario.name.clone(), scenario.seed, harness::world_params(scenario));
     let owned = scenario.clone();
     let (run, cpu_nanos) = with_cpu_nanos(|| {
-        run_seed(seed, params, move |world| {
+        run_seed(scenario.streams.unwrap_or(seed), params, move |world| {
             harness::run_extended(world, owned, extension(), Arc::new(broker), timeline)
         })
     });
     match run {
         Ok(finished) => {
-            let (outcome, Effects { counts, observed }) = finished.value;
+            let (outcome, counts) = finished.value;
             let Completions { ok, fail, info } = outcome.completions;
             let result = SeedResult {
                 hash: format!("{}-{}", finished.hash, outcome.history),
@@ -130,7 +127,7 @@ pub fn run_extended(
                 info,
                 ..SeedResult::empty(name, seed)
             };
-            CountedResult { counts, observed: Some(observed), ..result.into() }
+            CountedResult { counts, ..result.into() }
         }
         Err(failure) => {
             let violations = vec![panicked(failure.message)];

@@ -112,14 +112,12 @@ pub(super) fn merge(files: &[PathBuf], require_effects: bool) -> Result<(), Stri
     let (mut tally, warnings) = combine(&texts)?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     for failure in &mut tally.failures {
-        // The kept file may be on another machine, but a variation has no other replay.
-        if !failure.is_variation() {
-            failure.kept = None;
-        }
+        // The kept file may be on another machine.
+        failure.kept = None;
         println!("{}", failure.describe_failure());
         println!("  replay: {}", failure.replay_command());
     }
-    if tally.failures.iter().any(|failure| failure.result.name == SWARM) {
+    if tally.failures.iter().any(|failure| !failure.features.is_empty()) {
         println!("after a hunt with --without, replay the JSON file that the hunt kept instead");
     }
     println!("{}", tally.details().join("\n"));

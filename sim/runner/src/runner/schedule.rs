@@ -11,12 +11,15 @@ pub(super) struct Schedule {
     sources: Vec<Share>,
     /// The distance between the seeds of one source: the number of shards.
     step: u64,
+    /// The total time and the number of the sources' first runs, including an assumed one.
+    first_runs: (u64, u64),
 }
 
 struct Share {
     weight: f64,
     cpu_nanos: u64,
     next_seed: u64,
+    has_run: bool,
 }
 
 impl Schedule {
@@ -24,17 +27,22 @@ impl Schedule {
     pub(super) fn new(weights: &[f64], from: u64, (index, count): (u64, u64)) -> Schedule {
         let next_seed = from.wrapping_add(index);
         Schedule {
-            sources: weights.iter().map(|&weight| Share { weight, cpu_nanos: 0, next_seed }).collect(),
+            sources: weights
+                .iter()
+                .map(|&weight| Share { weight, cpu_nanos: 0, next_seed, has_run: false })
+                .collect(),
             step: count,
+            first_runs: (ASSUMED_NANOS, 1),
         }
     }
 
     /// The index of the source that is furthest behind its share, and its next seed.
     pub(super) fn next(&mut self) -> (usize, u64) {
-        // The offset spreads the first runs of the light sources evenly between those of a heavy one.
-        let count = self.sources.len() as u64;
+        // The offset spreads the first runs of the light sources evenly between those of a heavy one. If it
+        // were less than such a run takes, they would together get more than their share of a short hunt.
+        let (count, first_nanos) = (self.sources.len() as u64, self.first_runs.0 / self.first_runs.1);
         let due = |(index, share): &(usize, &mut Share)| {
-            (share.cpu_nanos + ASSUMED_NANOS * *index as u64 / count) as f64 / share.weight
+            (share.cpu_nanos + first_nanos * *index as u64 / count) as f64 / share.weight
         };
         let all = self.sources.iter_mut().enumerate();
         let (index, share) = all.min_by(|a, b| due(a).total_cmp(&due(b))).expect("a hunt has a source");
@@ -49,6 +57,9 @@ impl Schedule {
         let share = &mut self.sources[source];
         // The clock has a resolution of 10 ms, and a crashed worker reports no time.
         share.cpu_nanos = share.cpu_nanos - ASSUMED_NANOS + cpu_nanos.max(10_000_000);
+        if !std::mem::replace(&mut share.has_run, true) {
+            self.first_runs = (self.first_runs.0 + cpu_nanos, self.first_runs.1 + 1);
+        }
     }
 }
 

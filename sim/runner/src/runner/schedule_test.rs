@@ -39,3 +39,15 @@ fn heavy_source_and_light_sources_alternate_from_the_start() {
     let heavy = (0..20).filter(|_| schedule.next().0 == 0).count();
     assert!((9..=11).contains(&heavy), "{heavy}");
 }
+
+#[test]
+fn light_sources_with_slow_runs_get_only_their_share_of_a_short_hunt() {
+    let weights: Vec<f64> = [200.0].into_iter().chain([1.0; 200]).collect();
+    let (mut schedule, mut light) = (Schedule::new(&weights, 0, (0, 1)), 0);
+    for _ in 0..100 {
+        let (source, _) = schedule.next();
+        schedule.finished(source, 3_000_000_000);
+        light += u32::from(source > 0);
+    }
+    assert!((45..=55).contains(&light), "{light}");
+}

@@ -1,4 +1,5 @@
-//! The sources of scenarios that commands accept by name: a file in `scenarios`, the swarm or a core.
+//! The sources of scenarios that commands accept by name: a file in `scenarios`, the swarm, a core or a
+//! variation.
 
 use super::cores::Core;
 use super::input::Input;
@@ -6,23 +7,52 @@ use super::{checkout, distribution, scenarios_dir};
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
 use sim_scenario::scenario::swarm::{SWARM, Swarm};
+use sim_scenario::scenario::variation::{self, Actions};
+use std::sync::Arc;
 
 /// Maps seeds to scenarios.
+#[derive(Clone)]
 pub(super) enum Source {
-    Named(Box<Distribution>),
-    Swarm(Swarm),
+    Named(Arc<Distribution>),
+    Swarm(Arc<Swarm>),
     Core(Core),
+    /// The variation with this number of each of the original's scenarios.
+    Variation {
+        name: String,
+        original: Box<Source>,
+        number: u64,
+    },
 }
 
 impl Source {
     /// The source with this name.
     pub(super) fn named(name: &str) -> Result<Source, String> {
+        if let Some((original, number)) = variation::parse(name) {
+            return Ok(Source::named(original)?.varied(number));
+        }
         if !name.ends_with(".toml")
             && let Some(core) = Core::named(name)?
         {
             return Ok(Source::Core(core));
         }
-        if name == SWARM { swarm().map(Source::Swarm) } else { Ok(distribution(name)?.into()) }
+        if name == SWARM { Ok(Source::Swarm(Arc::new(swarm()?))) } else { Ok(distribution(name)?.into()) }
+    }
+
+    pub(super) fn varied(self, number: u64) -> Source {
+        Source::Variation { name: variation::name(self.name(), number), original: Box::new(self), number }
+    }
+
+    /// Applies the variations at the end of `name`.
+    pub(super) fn varied_as(self, name: &str) -> Source {
+        match variation::parse(name) {
+            Some((original, number)) => self.varied_as(original).varied(number),
+            None => self,
+        }
+    }
+
+    /// The source without its variations.
+    fn root(&self) -> &Source {
+        if let Source::Variation { original, .. } = self { original.root() } else { self }
     }
 
     pub(super) fn name(&self) -> &str {
@@ -30,12 +60,13 @@ impl Source {
             Source::Named(distribution) => &distribution.name,
             Source::Swarm(_) => SWARM,
             Source::Core(core) => core.name(),
+            Source::Variation { name, .. } => name,
         }
     }
 
     /// Whether a seed takes minutes of CPU time.
     pub(super) fn is_heavy(&self) -> bool {
-        matches!(self, Source::Named(distribution) if distribution.heavy)
+        matches!(self.root(), Source::Named(distribution) if distribution.heavy)
     }
 
     pub(super) fn sample(&self, seed: u64) -> Result<Scenario, String> {
@@ -44,6 +75,12 @@ impl Source {
                 .try_sample(seed)
                 .map_err(|why| format!("{} seed {seed}: {why}", distribution.name)),
             Source::Swarm(swarm) => swarm.sample(seed),
+            Source::Variation { original, number, .. } => {
+                // A variation must not add a fault that `--without` has removed.
+                let has_all_faults = matches!(self.root(), Source::Swarm(swarm) if swarm.has_all_features());
+                let actions = if has_all_faults { Actions::Any } else { Actions::Own };
+                Ok(variation::vary(&original.sample(seed)?, actions, *number))
+            }
             Source::Core(core) => {
                 Err(format!("{} has no scenario file; `run` shrinks and prints its failure", core.name()))
             }
@@ -57,18 +94,16 @@ impl Source {
         }
     }
 
-    /// The features of a swarm seed.
+    /// The features of a swarm seed, or of its variation.
     pub(super) fn features(&self, seed: u64) -> Vec<String> {
-        match self {
-            Source::Named(_) | Source::Core(_) => Vec::new(),
-            Source::Swarm(swarm) => swarm.features(seed).into_iter().map(str::to_owned).collect(),
-        }
+        let Source::Swarm(swarm) = self.root() else { return Vec::new() };
+        swarm.features(seed).into_iter().map(str::to_owned).collect()
     }
 }
 
 impl From<Distribution> for Source {
     fn from(distribution: Distribution) -> Source {
-        Source::Named(Box::new(distribution))
+        Source::Named(Arc::new(distribution))
     }
 }
 

@@ -24,10 +24,10 @@ use super::{BrokerParams, Scenario, TopicSpec, Topology};
 use crate::scenario::load::Load;
 use crate::{COMPACTED, Usage};
 use model::config::{Lookup, Scope, lookup};
+use model::limits::Limits;
 use serde::Deserialize;
 use sim_runtime::random::Stream;
 use std::collections::BTreeMap;
-use std::num::NonZeroU32;
 
 /// A named distribution: a file of `scenarios/`.
 #[derive(Clone, Debug, Deserialize)]
@@ -43,12 +43,9 @@ pub struct Distribution {
     /// Whether a seed takes minutes of CPU time. A heavy scenario runs only by name, not with `all`.
     #[serde(default)]
     pub heavy: bool,
-    /// Its share of a hunt's processor time, relative to a scenario without this key.
-    #[serde(default = "hunt_weight")]
-    pub hunt_weight: NonZeroU32,
-    /// Whether a hunt leaves it out, because the swarm covers it. It still runs by name and with `all`.
+    /// Whether each seed gives a quarter of the brokers' [`Limits`] a small value.
     #[serde(default)]
-    pub covered_by_swarm: bool,
+    small_limits: bool,
     /// Length of the fault phase.
     #[serde(default = "range::<20, 60>")]
     duration_s: Range,
@@ -193,10 +190,6 @@ impl Default for Brokers {
     }
 }
 
-fn hunt_weight() -> NonZeroU32 {
-    NonZeroU32::MIN
-}
-
 fn quiesce_s() -> u64 {
     super::liveness::LONG_LIMIT_S
 }
@@ -227,11 +220,6 @@ impl Distribution {
             !name.starts_with(old_keys::PREFIX) && matches!(lookup(Scope::Broker, name), Lookup::Unknown)
         };
         self.brokers.configs.keys().map(String::as_str).filter(is_unknown)
-    }
-
-    /// Whether the file has a `[tiering]` table.
-    pub fn has_tiering(&self) -> bool {
-        self.tiering.is_some()
     }
 
     /// Samples the scenario of a seed. It depends only on the distribution and the seed.
@@ -268,6 +256,8 @@ impl Distribution {
         let mut scenario = Scenario {
             name: self.name.clone(),
             seed,
+            streams: None,
+            limits: if self.small_limits { small_limits(seed) } else { BTreeMap::new() },
             topology: Topology { brokers, voters, topics: self.topics.sample(&mut stream("topics")) },
             brokers: BrokerParams {
                 shards: self.brokers.shards.sample(&mut stream_of_shards) as u32,
@@ -388,6 +378,12 @@ impl Topics {
             })
             .collect()
     }
+}
+
+/// Each limit has its own stream, so that a new one leaves the others unchanged.
+pub(super) fn small_limits(seed: u64) -> BTreeMap<String, u64> {
+    let drawn = Limits::draw(|name, bound| Stream::new(seed, &format!("limits/{name}")).below(bound));
+    drawn.map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 /// A random selection of the items, at least one.

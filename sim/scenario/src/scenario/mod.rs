@@ -50,6 +50,7 @@ pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
 use crate::Usage;
 use liveness::{LivenessPhase, Outage};
+use model::limits::Limits;
 use serde::{Deserialize, Serialize};
 use settings::RunSettings;
 use sim_runtime::disk::DiskParams;
@@ -63,8 +64,11 @@ use std::collections::BTreeMap;
 pub struct Scenario {
     /// The name of the distribution that it was sampled from.
     pub name: String,
-    /// The seed of all the run's random streams.
+    /// The seed that it was sampled with, and by default that of all the run's random streams.
     pub seed: u64,
+    /// Another seed for those streams.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub streams: Option<u64>,
     /// Brokers and topics.
     pub topology: Topology,
     /// How the brokers are configured and scheduled.
@@ -73,6 +77,9 @@ pub struct Scenario {
     /// What the harness and the clients do beyond their defaults.
     #[serde(default, skip_serializing_if = "RunSettings::is_default")]
     pub settings: RunSettings,
+    /// The brokers' [`Limits`] that have a small value, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub limits: BTreeMap<String, u64>,
     /// The network parameters without faults.
     pub net: NetParams,
     /// The parameters of every disk without faults.
@@ -108,6 +115,12 @@ impl Scenario {
     /// Brokers whose disks may be wiped, or may lose fsynced data in a power loss.
     pub fn wiped(&self) -> Vec<i32> {
         self.faults.iter().filter(|fault| fault.empties()).map(|fault| fault.broker).collect()
+    }
+
+    /// All limits of the brokers.
+    pub fn broker_limits(&self) -> Result<Limits, String> {
+        let small = self.limits.iter().map(|(name, value)| (name.as_str(), *value));
+        Limits::with(small).map_err(|why| format!("limits: {why}"))
     }
 
     /// Whether a client checks its latency, which no fault or delay may then raise.
@@ -289,6 +302,7 @@ impl Scenario {
             return Err("the scenario has no brokers".into());
         }
         self.validate_settings()?;
+        self.broker_limits()?;
         self.validate_administrators()?;
         let mut names: Vec<&str> = self.clients.iter().map(|c| c.name.as_str()).collect();
         names.extend(self.faults.iter().map(|f| f.name.as_str()));

@@ -178,6 +178,12 @@ pub struct RunSettings {
     pub delete_segment_list: bool,
     /// Whether a copy of the cluster's disks starts in the idle phase, with the same bucket.
     pub copied_cluster: bool,
+    /// Whether the run leaves out the idle phase. A run with a bucket has it in any case.
+    pub omit_idle: bool,
+    /// Whether it leaves out the power loss on all machines, and the read-back after that.
+    pub omit_power_loss: bool,
+    /// Whether it leaves out the clean restart, and the read-back and the comparisons after that.
+    pub omit_clean_restart: bool,
     /// The state of the degraded phase. Full disks need `disk_mib`.
     pub degraded: Degraded,
     /// What the damage phase does. It needs a partition with several replicas.

@@ -102,6 +102,11 @@ impl Swarm {
         self.features.iter().filter(|(_, feature)| feature.percent > 0).map(|(name, _)| name.as_str())
     }
 
+    /// Whether no feature is disabled.
+    pub fn has_all_features(&self) -> bool {
+        self.feature_names().count() == self.features.len()
+    }
+
     /// Removes a feature, and so every feature that needs it.
     pub fn disable(&mut self, name: &str) -> Result<(), String> {
         self.set_percent(name, 0)

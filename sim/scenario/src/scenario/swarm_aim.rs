@@ -58,6 +58,13 @@ pub(super) fn aim(mut scenario: Scenario) -> Scenario {
     Scenario { faults: aimed, ..scenario }
 }
 
+/// Fits a further fault to the events of a scenario, which include those that its faults cause.
+pub(super) fn aim_one(scenario: &Scenario, fault: Fault) -> Option<Fault> {
+    let mut plan = Plan { scenario, rates: event_rates::of(scenario), faults: Vec::new() };
+    scenario.faults.iter().for_each(|earlier| _ = plan.add(earlier.clone(), &scenario.faults));
+    plan.add(fault, &[])
+}
+
 /// Keeps random chains of faults until their outages add up to the fault phase. With many more, the cluster
 /// is unavailable throughout, so it has no events and its clients test nothing.
 fn limit_outages(faults: &mut Vec<Fault>, phase_ms: u64, stream: &mut Stream) {

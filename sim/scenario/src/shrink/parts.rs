@@ -21,6 +21,8 @@ pub enum Part {
     TopicConfig(String, String),
     /// A config of the brokers.
     Config(String),
+    /// A small limit of the brokers.
+    Limit(String),
 }
 
 /// A kind of part.
@@ -34,7 +36,7 @@ pub enum Kind {
     Brokers,
     /// Topics.
     Topics,
-    /// Configs, of topics and of brokers.
+    /// Configs, of topics and of brokers, and small limits.
     Configs,
 }
 
@@ -69,7 +71,8 @@ pub fn of(scenario: &Scenario, kind: Kind) -> Vec<Part> {
             let of_topics = topics.flat_map(|topic| {
                 topic.configs.keys().map(|key| Part::TopicConfig(topic.name.clone(), key.clone()))
             });
-            of_topics.chain(scenario.brokers.configs.keys().cloned().map(Part::Config)).collect()
+            let configs = of_topics.chain(scenario.brokers.configs.keys().cloned().map(Part::Config));
+            configs.chain(scenario.limits.keys().cloned().map(Part::Limit)).collect()
         }
     }
 }
@@ -98,6 +101,7 @@ pub fn keep(scenario: &Scenario, kind: Kind, kept: &[Part]) -> Scenario {
                 topic.configs.retain(|key, _| keeps(Part::TopicConfig(name.clone(), key.clone())));
             }
             left.brokers.configs.retain(|key, _| keeps(Part::Config(key.clone())));
+            left.limits.retain(|name, _| keeps(Part::Limit(name.clone())));
         }
     }
     left
@@ -116,7 +120,7 @@ pub struct Size {
     pub brokers: usize,
     /// Partitions of the initial topics.
     pub partitions: i32,
-    /// Configs, of topics and of brokers.
+    /// Configs, of topics and of brokers, and small limits.
     pub configs: usize,
     /// Length of the fault phase, in milliseconds.
     pub duration_ms: u64,

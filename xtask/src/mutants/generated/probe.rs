@@ -3,38 +3,38 @@
 //! With `TIDEMARK_MUTANT=N`, site N returns the mutant's value. Without it, every site returns the original
 //! value. A worker of `hunt --save-runs` then notes which sites it reaches, and where the two values differ.
 
-use std::io::Write;
+use std::fs::File;
+use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 
 /// The largest sample.
-pub(crate) const SITES_MAX: usize = 4096;
-/// The file in the worker's directory. Its lines are `N reached` and `N differs`.
+pub(crate) const SITES_MAX: usize = 1 << 16;
+/// The file in the worker's directory. Its byte N is 0, [`REACHED`] or [`DIFFERS`], for site N.
 pub(crate) const NOTES: &str = "sites";
+pub(crate) const REACHED: u8 = 1;
+pub(crate) const DIFFERS: u8 = 2;
 
 static ACTIVE: LazyLock<Option<usize>> =
     LazyLock::new(|| std::env::var("TIDEMARK_MUTANT").ok()?.parse().ok());
-/// For each site: 1 if it was reached, and 2 if its values have differed.
+/// What this crate has written to the file.
 static SEEN: [AtomicU8; SITES_MAX] = [const { AtomicU8::new(0) }; SITES_MAX];
+static FILE: LazyLock<Option<File>> = LazyLock::new(|| {
+    let open = || File::options().create(true).truncate(false).write(true).open(NOTES).expect(NOTES);
+    std::path::Path::new("input.json").exists().then(open)
+});
 
+#[inline(never)]
 pub(crate) fn choose(site: usize, mutated: bool, original: bool) -> bool {
     if let Some(active) = *ACTIVE {
         return if site == active { mutated } else { original };
     }
-    let seen = 1 + u8::from(mutated != original);
+    let seen = if mutated == original { REACHED } else { DIFFERS };
     if SEEN[site].load(Relaxed) < seen {
         SEEN[site].store(seen, Relaxed);
-        note(site, if mutated == original { "reached" } else { "differs" });
+        FILE.iter().for_each(|file| file.write_all_at(&[seen], site as u64).expect(NOTES));
     }
     original
-}
-
-#[cold]
-fn note(site: usize, what: &str) {
-    if std::path::Path::new("input.json").exists() {
-        let file = std::fs::File::options().create(true).append(true).open(NOTES);
-        file.and_then(|mut file| file.write_all(format!("{site} {what}\n").as_bytes())).expect(NOTES);
-    }
 }
 
 pub(crate) fn lt<T: PartialOrd + ?Sized>(site: usize, left: &T, right: &T) -> bool {

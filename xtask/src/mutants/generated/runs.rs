@@ -1,11 +1,11 @@
 //! Reads the runs of a hunt without a mutant, and repeats those in which a mutant has another value.
 
-use super::probe::NOTES;
+use super::probe::{DIFFERS, NOTES, REACHED};
 use crate::mutants::binaries::Simulator;
 use crate::mutants::file::CORE_PREFIX;
 use crate::mutants::hunt::failed_checkers;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The number of runs that one mutant repeats.
@@ -30,18 +30,28 @@ pub(super) enum Class {
 }
 
 /// A run that has passed without a mutant.
-struct Run {
-    directory: PathBuf,
+#[derive(Default)]
+pub(super) struct Run {
+    pub(super) directory: PathBuf,
+    pub(super) name: String,
+    pub(super) seed: u64,
     /// A core has none.
-    hash: Option<Value>,
-    cpu_nanos: u64,
-    /// The sites that it has reached, and whether their values have differed.
-    sites: BTreeMap<usize, bool>,
+    pub(super) hash: Option<Value>,
+    pub(super) cpu_nanos: u64,
+    /// The bytes of its file [`NOTES`], which ends with the last site that it has reached.
+    pub(super) sites: Vec<u8>,
 }
 
-/// The runs of `hunt --save-runs`, cheapest first.
+impl Run {
+    pub(super) fn seen(&self, site: usize) -> u8 {
+        self.sites.get(site).copied().unwrap_or_default()
+    }
+}
+
+/// The runs of `hunt --save-runs`.
 pub(super) struct Runs {
-    passed: Vec<Run>,
+    /// Cheapest first.
+    pub(super) passed: Vec<Run>,
     /// The number of runs that failed without a mutant, and so say nothing about one.
     pub(super) failed: usize,
 }
@@ -56,15 +66,13 @@ impl Runs {
                 runs.failed += 1;
                 continue;
             }
-            // A site's last line counts. A run that reaches no site has no file.
-            let notes = std::fs::read_to_string(directory.join(NOTES)).unwrap_or_default();
-            let lines = notes.lines().filter_map(|line| line.split_once(' '));
-            let sites =
-                lines.filter_map(|(site, what)| Some((site.parse().ok()?, what == "differs"))).collect();
-            let is_core = result["name"].as_str().is_some_and(|name| name.starts_with(CORE_PREFIX));
-            let hash = (!is_core).then(|| result["hash"].clone());
+            // A run that reaches no site has no file.
+            let sites = std::fs::read(directory.join(NOTES)).unwrap_or_default();
+            let name = result["name"].as_str().unwrap_or_default().to_owned();
+            let hash = (!name.starts_with(CORE_PREFIX)).then(|| result["hash"].clone());
+            let seed = result["seed"].as_u64().unwrap_or_default();
             let cpu_nanos = result["cpu_nanos"].as_u64().unwrap_or_default();
-            runs.passed.push(Run { directory, hash, cpu_nanos, sites });
+            runs.passed.push(Run { directory, name, seed, hash, cpu_nanos, sites });
         }
         runs.passed.sort_by_key(|run| (run.cpu_nanos, run.directory.clone()));
         Ok(runs)
@@ -76,10 +84,10 @@ impl Runs {
 
     /// Repeats runs with the mutant that `simulator` has, until one fails.
     pub(super) fn classify(&self, site: usize, simulator: Simulator<'_>) -> Result<Class, String> {
-        let differing = self.passed.iter().filter(|run| run.sites.get(&site) == Some(&true));
+        let differing = self.passed.iter().filter(|run| run.seen(site) == DIFFERS);
         let (clusters, cores): (Vec<&Run>, _) = differing.partition(|run| run.hash.is_some());
         if clusters.is_empty() && cores.is_empty() {
-            let is_reached = self.passed.iter().any(|run| run.sites.contains_key(&site));
+            let is_reached = self.passed.iter().any(|run| run.seen(site) == REACHED);
             return Ok(if is_reached { Class::SameValue } else { Class::Unreached });
         }
         let chosen = choose(&clusters, &cores);

@@ -27,6 +27,8 @@ pub(super) enum Change {
     Call { function: &'static str, between: Range<usize> },
     /// A statement does not run.
     Skip,
+    /// A statement runs in any case. Unlike [`Change::Skip`], this always compiles.
+    Reach,
 }
 
 impl Site {
@@ -40,6 +42,7 @@ impl Site {
             Change::Call { function: "le" | "ge", .. } => "is false for equal values",
             Change::Call { .. } => "ignores its last argument",
             Change::Skip => "is skipped",
+            Change::Reach => "is reached",
         };
         format!("`{code}` {change}")
     }
@@ -52,6 +55,7 @@ impl Site {
             Change::Call { function: function @ ("min" | "max"), .. } => (call(function), ", ", ""),
             Change::Call { function, .. } => (call(function) + "&(", "), &(", "))"),
             Change::Skip => (format!("if {}false, true) {{ ", call("choose")), "", " }"),
+            Change::Reach => (format!("{}true, true); ", call("choose")), "", ""),
         }
     }
 }

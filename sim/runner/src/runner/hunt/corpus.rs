@@ -1,101 +1,65 @@
-//! Keeps the scenarios that have reached a new or rare count, and chooses the next one to vary.
+//! Reads `scenarios/corpus.txt`, which divides a hunt's time. `cargo xtask simulate corpus` writes it.
 //!
-//! The corpus holds at most one scenario for each count's name, which limits its size.
+//! A line `WEIGHT NAME` weighs the new seeds of a scenario, and `WEIGHT NAME SEED` is a stored run.
 
-use crate::runner::one::CountedResult;
-use sim_harness::counts::Category;
-use sim_runtime::random::Stream;
-use sim_scenario::scenario::Scenario;
-use sim_scenario::scenario::swarm::SWARM;
-use sim_scenario::scenario::variation::{self, Actions, Observed};
+use crate::runner::{checkout, scenarios_dir};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
 
-/// The counts that say which states a run has reached.
-const GUIDING: [Category; 3] = [Category::Responses, Category::Events, Category::Rules];
+/// A run that was the cheapest to reach some code.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct StoredRun {
+    pub(super) weight: u32,
+    /// The name of a scenario, a core or a variation.
+    pub(super) name: String,
+    pub(super) seed: u64,
+}
 
-/// The scenarios to vary. All workers of a hunt share them.
+/// The lines of the file.
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Corpus {
-    /// What a variation of a swarm seed may add.
-    swarm_actions: Actions,
-    /// By the name of the count.
-    reached: Mutex<BTreeMap<String, Reached>>,
-}
-
-#[derive(Default)]
-struct Reached {
-    /// The runs that have the count, and the variations that were started for it.
-    runs: u64,
-    kept: Option<Arc<Kept>>,
-}
-
-impl Reached {
-    /// The square keeps the many common counts from outweighing the few rare ones.
-    fn weight(&self) -> u64 {
-        ((1 << 40) / self.runs.saturating_pow(2)).max(1)
-    }
-}
-
-struct Kept {
-    scenario: Scenario,
-    features: Vec<String>,
-    observed: Observed,
-    actions: Actions,
+    weights: BTreeMap<String, u32>,
+    pub(super) runs: Vec<StoredRun>,
 }
 
 impl Corpus {
-    pub(super) fn new(swarm_actions: Actions) -> Corpus {
-        Corpus { swarm_actions, reached: Mutex::default() }
+    pub(super) fn of_project() -> Result<Corpus, String> {
+        let path = scenarios_dir().join("corpus.txt");
+        let text = checkout::read(&path).map_err(|error| error.to_string());
+        text.and_then(|text| Corpus::parse(&text)).map_err(|why| format!("{}: {why}", path.display()))
     }
 
-    /// Records a run that has passed. A variation is kept only for a new count, so that the corpus does not
-    /// fill with the descendants of one seed.
-    pub(super) fn add(&self, scenario: Scenario, counted: &CountedResult, observed: Observed) {
-        let actions =
-            if variation::source(&scenario.name) == SWARM { self.swarm_actions } else { Actions::Own };
-        let can_vary = actions.can_vary(&scenario) && !observed.occurrences.is_empty();
-        let kept = Arc::new(Kept { scenario, features: counted.features.clone(), observed, actions });
-        let mut all = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        for (name, _) in GUIDING.into_iter().flat_map(|category| counted.counts.of(category)) {
-            let reached = all.entry(name.to_owned()).or_default();
-            reached.runs += 1;
-            if can_vary && (reached.kept.is_none() || !counted.is_variation()) {
-                reached.kept = Some(kept.clone());
+    pub(super) fn parse(text: &str) -> Result<Corpus, String> {
+        let mut corpus = Corpus::default();
+        for (number, line) in (1..).zip(text.lines()) {
+            let error = || format!("line {number}: expected a positive weight, a name and perhaps a seed");
+            corpus.add(line).ok_or_else(error)?;
+        }
+        Ok(corpus)
+    }
+
+    fn add(&mut self, line: &str) -> Option<()> {
+        let weight = |word: &str| word.parse().ok().filter(|weight| *weight > 0);
+        match Vec::from_iter(line.split_whitespace().take_while(|word| !word.starts_with('#')))[..] {
+            [] => {}
+            [word, name] => _ = self.weights.insert(name.to_owned(), weight(word)?),
+            [word, name, seed] => {
+                self.runs.push(StoredRun {
+                    weight: weight(word)?,
+                    name: name.to_owned(),
+                    seed: seed.parse().ok()?,
+                });
             }
+            _ => return None,
         }
+        Some(())
     }
 
-    /// A variation with a fault at a rare event or response, and the features of its original. `number` must
-    /// differ in each call.
-    pub(super) fn variation(&self, number: u64) -> Option<(Scenario, Vec<String>)> {
-        let stream = &mut Stream::new(number, "hunt/variation");
-        let mut all = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        let candidates = all.values_mut().filter(|reached| reached.kept.is_some());
-        let rare = choose(candidates.map(|reached| (reached.weight(), reached)).collect(), stream)?;
-        rare.runs += 1;
-        let kept = rare.kept.clone()?;
-        let Kept { scenario, features, observed, actions } = &*kept;
-        let weighted =
-            observed.occurrences.iter().filter_map(|(name, at)| Some((all.get(name)?.weight(), at)));
-        let occurrences = choose(weighted.collect(), stream)?;
-        let at = stream.pick(occurrences)?;
-        Some((
-            variation::vary(scenario, &observed.unfired, at, *actions, &format!("v{number}")),
-            features.clone(),
-        ))
+    /// The weight of a scenario's new seeds. A scenario that is newer than the file has the mean weight.
+    pub(super) fn weight(&self, name: &str) -> f64 {
+        let total: f64 = self.weights.values().copied().map(f64::from).sum();
+        let mean = total.max(1.0) / self.weights.len().max(1) as f64;
+        self.weights.get(name).map_or(mean, |weight| f64::from(*weight))
     }
-}
-
-/// One item, with a probability in proportion to its weight.
-fn choose<T>(items: Vec<(u64, T)>, stream: &mut Stream) -> Option<T> {
-    let mut left = stream.below(items.iter().map(|(weight, _)| weight).sum::<u64>().max(1));
-    for (weight, item) in items {
-        if left < weight {
-            return Some(item);
-        }
-        left -= weight;
-    }
-    None
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::path::Path;
 /// A completed run.
 pub(super) struct Run {
     pub(super) counted: CountedResult,
-    /// What the hunt keeps, shrinks and varies. A run without it is replayed by its name and seed.
+    /// What the hunt keeps and shrinks. A run without it is replayed by its name and seed.
     pub(super) scenario: Option<Scenario>,
 }
 
