@@ -34,8 +34,8 @@ use tracing::{debug, error, warn};
 pub(super) const ELECTION_REQUESTS_MAX: usize = 16;
 /// Maximum time that a recoverable partition waits for replicas that are down or do not respond.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum time that a requested election waits for the replicas.
-const REQUESTED_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// The time for which a requested election repeats its queries. One that times out gets a second attempt.
+const REQUESTED_ELECTION_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Timeout of one query.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Minimum interval between attempts. A replica rejects the query while it opens its log.

@@ -67,11 +67,10 @@ pub(crate) fn elect_leaders(
 ) -> Result<Decision<Vec<ElectionOutcomes>>, ApiError> {
     let mut rules = ElectionRulesCache::new(image, settings);
     let mut records = Vec::new();
-    let comparisons: BTreeMap<_, _> = recoveries.iter().map(|it| (it.key, it.comparison(image))).collect();
+    let comparisons: BTreeMap<_, _> = recoveries.iter().map(|it| (it.key, it)).collect();
     let mut elect = |topic: &Topic, index: i32| {
-        let compared =
-            comparisons.get(&topic.key(PartitionIndex(index))).copied().unwrap_or(LogComparison::Pending);
-        let record = elect(image, topic, index, request.kind, compared, &mut rules)?;
+        let recovery = comparisons.get(&topic.key(PartitionIndex(index))).copied();
+        let record = elect(image, topic, index, request.kind, recovery, &mut rules)?;
         records.push(MetadataRecord::PartitionChange(record));
         Ok(())
     };
@@ -119,7 +118,7 @@ fn elect(
     topic: &Topic,
     index: i32,
     kind: ElectionKind,
-    compared: LogComparison,
+    recovery: Option<&Recovery>,
     rules: &mut ElectionRulesCache<'_>,
 ) -> Result<PartitionChangeRecord, ApiError> {
     let Some(partition) = topic.partition(PartitionIndex(index)) else {
@@ -133,6 +132,7 @@ fn elect(
         let message = "Leader election not needed for topic partition.";
         return Err(ApiError::new(Reason::ElectionNotNeeded, message));
     }
+    let compared = recovery.map_or(LogComparison::Pending, |it| it.comparison(image));
     let target = match kind {
         ElectionKind::Preferred => Target::of_partition(partition, election),
         ElectionKind::Unclean => unclean_recovery::target(image, partition, election, compared),
@@ -143,7 +143,13 @@ fn elect(
             ApiError::new(Reason::PreferredLeaderNotAvailable, "The preferred leader was not available.")
         }
         ElectionKind::Unclean => {
-            let message = "Eligible topic partition leaders are not available.";
+            let message = match recovery.and_then(Recovery::awaited_replica) {
+                Some(id) => format!(
+                    "Broker {id} has not reported its log, which may be the most complete. Try again, or stop \
+                     that broker to elect another replica."
+                ),
+                None => "Eligible topic partition leaders are not available.".to_owned(),
+            };
             ApiError::new(Reason::EligibleLeadersNotAvailable, message)
         }
     })

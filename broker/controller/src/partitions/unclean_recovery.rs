@@ -33,6 +33,9 @@
 //! A replica that is still copying (`image::adding`) wins only if an operator has requested the election, or
 //! if all its sources have reported worse logs.
 //!
+//! In an unclean election, neither kind of replica wins while a running one has not responded. To give that
+//! one up, an operator stops its broker.
+//!
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
 
@@ -204,7 +207,11 @@ impl Recovery {
 
     /// Whether the responses so far allow an election. An incomplete last leader can prevent one.
     pub fn can_elect(&self) -> bool {
-        if self.awaits_source() || self.lacks_intact_log() || self.awaits_directory() {
+        if self.awaits_source()
+            || self.lacks_intact_log()
+            || self.awaits_directory()
+            || self.awaited_replica().is_some()
+        {
             return false;
         }
         let (Some(copies), Some(last), Some(best)) = (self.copies_min, self.last(), self.best()) else {
@@ -229,6 +236,15 @@ impl Recovery {
         };
         let has_complete = intact().count() > self.replicas - copies.min(self.replicas);
         !last.is_incomplete || is_restored || (has_complete && intact().all(is_covered))
+    }
+
+    /// A running replica that has not responded, if the election may lose records and the best log so far is
+    /// known to lack some. A lost packet, or a log that is still being opened, must not cost the better copy.
+    pub(crate) fn awaited_replica(&self) -> Option<BrokerId> {
+        self.best().filter(|best| self.copies_min.is_none() && (best.is_incomplete || best.is_copying))?;
+        // Any other incomplete replica is on a new disk, or in a directory that may stay offline.
+        let has_log = |it: &Candidate| !it.is_incomplete || it.is_marked_lost || it.is_outdated;
+        self.candidates.iter().find(|it| it.tip.is_none() && has_log(it)).map(|it| it.broker.id)
     }
 
     /// Whether only incomplete replicas have responded, although another may be complete.

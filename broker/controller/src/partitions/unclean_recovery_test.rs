@@ -134,6 +134,26 @@ fn partition_waits_for_an_operator_if_all_copies_of_a_record_may_be_lost() {
 }
 
 #[test]
+fn requested_election_of_an_incomplete_replica_waits_for_each_running_one() {
+    let logs: [Option<&[i32]>; 3] = [None, Some(&[]), Some(&[])];
+    for lost in [&[2, 3][..], &[1, 2, 3]] {
+        assert_eq!(elected_with_lost("1", lost, logs), (None, None), "broker 1 may have all records");
+    }
+
+    let elect = |running: &[i32]| {
+        let mut fixture = restart_all(fixture(&[("min.insync.replicas", "1")]), running);
+        [2, 3].into_iter().for_each(|id| mark_lost(&mut fixture, id));
+        let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
+        let mut recoveries = fixture.controller.recoveries_for(&request);
+        respond(&mut recoveries[0], logs);
+        fixture.controller.elect_leaders(&request, &recoveries).unwrap().reply.remove(0).1.remove(0).1
+    };
+    let error = elect(&[1, 2, 3]).unwrap_err();
+    assert!(format!("{error:?}").contains("Broker 1 has not reported its log"), "{error:?}");
+    assert_eq!(elect(&[2, 3]), Ok(()), "the operator has stopped broker 1");
+}
+
+#[test]
 fn replica_on_a_replaced_disk_counts_as_incomplete() {
     let mut fixture = restart_all(fixture(&[("min.insync.replicas", "2")]), &[1, 3]);
     fixture.replace_disk(2);
