@@ -15,7 +15,7 @@ pub(crate) fn balance_all(layout: &mut Layout<'_>) {
         level(layout, &movable, bands.inner);
         pass_along(layout, &movable, bands.inner);
     }
-    for (partition, preferred) in movable.into_iter().zip(before) {
+    for (partition, preferred) in in_order_of_gain(layout, movable.into_iter().zip(before).collect()) {
         let to = layout.id(layout.slots[partition][0].node);
         let leader = layout.cluster.partitions[partition].leader.expect("a movable partition has a leader");
         // If the leader's replica moves, the first replica takes over.
@@ -26,6 +26,32 @@ pub(crate) fn balance_all(layout: &mut Layout<'_>) {
             layout.plan.moves.push(Move { partition, reason: Reason::Leaders, from, action });
         }
     }
+}
+
+/// Orders partitions, each with its former preferred leader, so that the changes which even out the counts
+/// come first. A round may make only the first few. If those needed later ones to be of use, the next plan
+/// could undo them, and so on without end.
+fn in_order_of_gain(layout: &Layout<'_>, mut left: Vec<(usize, usize)>) -> Vec<(usize, usize)> {
+    let mut counts = Vec::from_iter(layout.nodes.iter().map(|node| node.load.leaders));
+    left.iter().for_each(|(_, before)| counts[*before] += 1);
+    left.iter().for_each(|(partition, _)| counts[layout.slots[*partition][0].node] -= 1);
+    let mut ordered = Vec::with_capacity(left.len());
+    // With a difference of one, a change passes a leadership along.
+    for difference in [2, 1] {
+        let mut has_changed = true;
+        while std::mem::take(&mut has_changed) {
+            ordered.extend(left.extract_if(.., |&mut (partition, from)| {
+                let to = layout.slots[partition][0].node;
+                let gains = counts[from] >= counts[to] + difference;
+                if gains {
+                    (counts[from], counts[to], has_changed) = (counts[from] - 1, counts[to] + 1, true);
+                }
+                gains
+            }));
+        }
+    }
+    ordered.extend(left);
+    ordered
 }
 
 /// Balances only the partitions that have a planned move.

@@ -136,3 +136,29 @@ proptest! {
         prop_assert!(own.iter().all(|planned| moved.iter().all(|it| it.partition != planned.partition)));
     }
 }
+
+proptest! {
+    /// A round may make only the first changes of a plan, and the next round makes a new plan.
+    #[test]
+    fn first_change_of_a_leader_evens_out_the_counts_if_any_of_the_plan_does(
+        replicas in prop::collection::vec(prop::sample::subsequence(Vec::from_iter(0..7), 1..4), 60),
+    ) {
+        let brokers = (0..7).map(|id| broker(id, None, &[1000])).collect();
+        let partitions = replicas.iter().zip(0..).map(|(ids, at)| partition("t", at, ids, 0)).collect();
+        let (mut cluster, goal) = (cluster(brokers, partitions), Goal::new(Scope::All));
+        loop {
+            let moves = plan(&cluster, &goal).moves;
+            let Some(copy) = moves.iter().find(|planned| planned.reason != Reason::Leaders) else { break };
+            start(&mut cluster, copy);
+            complete(&mut cluster.partitions[copy.partition]);
+        }
+        for round in 0.. {
+            let moves = plan(&cluster, &goal).moves;
+            let Some(first) = moves.first() else { break };
+            let count = |id| cluster.partitions.iter().filter(|it| it.replicas[0].broker == id).count();
+            let gains = |it: &Move| count(cluster.partitions[it.partition].replicas[0].broker) > count(it.to()) + 1;
+            prop_assert!(round < 100 && gains(first) == moves.iter().any(gains), "round {round}: {moves:?}");
+            start(&mut cluster, first);
+        }
+    }
+}
