@@ -67,7 +67,8 @@ fn omitted_phase_restarts_no_broker() {
 
 #[test]
 fn small_limit_reaches_the_brokers() {
-    let small = Scenario { limits: [("ticket_bytes".to_owned(), 512)].into(), ..scenario() };
+    let limits = ["replay_read_bytes", "journal_search_bytes"].map(|name| (name.to_owned(), 100));
+    let small = Scenario { limits: limits.into(), ..scenario() };
     let (hash, small) = outcome(&small, system::run_broker);
     assert_eq!(small.violations, []);
     assert_ne!(hash, outcome(&scenario(), system::run_broker).0);
