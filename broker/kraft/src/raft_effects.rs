@@ -124,6 +124,9 @@ impl<R: Runtime> KraftDriver<R> {
     /// Appends consecutive batches in one write. They must be validated or locally built.
     pub(super) async fn append_batches(&mut self, batches: Bytes) -> Result<(), DriverError> {
         self.check_dir()?;
+        if self.rt.checks_replay() {
+            self.rt.report(Event::Appending { partition: METADATA, batches: batches.clone() });
+        }
         let written = batches.clone();
         let copy = self.replay_checker.as_mut().map(|checker| (checker, batches.clone()));
         let whole = |batch: Result<Bytes, BatchError>| {

@@ -161,6 +161,7 @@ impl Counts {
             | Event::Stopped { .. }
             | Event::AclsApplied { .. }
             | Event::LeaderLacksCommitted { .. }
+            | Event::Appending { .. }
             | Event::ReplayChecked(_) => {}
             Event::Recovered { truncated_bytes, clean, .. } => {
                 all.recovered_logs.add(1);

@@ -1,9 +1,10 @@
 //! The events that a broker process reports, as one closed enum.
 //!
-//! Events are an input of metrics, traces, probes, and the simulator's checkers and trace hash. An event is
-//! reported after the fact, carries only `model` types, and is cheap enough to leave enabled in production.
+//! Events are an input of metrics, traces, probes, and the simulator's checkers and trace hash. In
+//! production, an event is reported after the fact, carries only `model` types, and is cheap.
 
 use crate::ReplayCheck;
+use bytes::Bytes;
 use model::{BrokerEpoch, BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionKey};
 
 /// An event in one broker process.
@@ -134,6 +135,14 @@ pub enum Event {
         partition: PartitionKey,
         /// The offset below which each key has one record.
         to: Offset,
+    },
+    /// This process is about to append batches as a leader, or to the metadata log. The append may fail. It
+    /// is reported only with [`Runtime::checks_replay`](crate::Runtime::checks_replay).
+    Appending {
+        /// The log's partition.
+        partition: PartitionKey,
+        /// The batches as they are stored.
+        batches: Bytes,
     },
     /// Records were appended. They are readable, but not durable yet.
     Appended {

@@ -128,9 +128,9 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// Reports an event. It must not block. In production it only updates counters.
     fn report(&self, event: Event);
 
-    /// Whether the controller and the coordinators compare their state with replays of their records. That
-    /// costs CPU time and memory, but performs no I/O and changes no decision. The result must not change
-    /// while the process runs.
+    /// Whether the controller and the coordinators compare their state with replays of their records, and
+    /// leaders report [`Event::Appending`]. That costs CPU time and memory, but performs no I/O and changes
+    /// no decision. The result must not change while the process runs.
     fn checks_replay(&self) -> bool {
         false
     }

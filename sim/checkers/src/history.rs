@@ -20,8 +20,8 @@
 //!   record's value starts with that text; anything after the first space is padding.
 //! * Topics whose names start with `compacted` are compacted ([`COMPACTED`]). Their record keys are derived
 //!   from the values. Some records are tombstones, which are identified by their key ([`Value::tombstone`]).
-//! * `note` lines record faults injected into brokers (`killed`, `power_lost`, ...). Without them, a
-//!   page-cache topic that lost its unsynced tail would be reported as a violation.
+//! * `note` lines record faults injected into brokers (`killed`, `stopped`, ...), and the read-backs. A
+//!   history alone permits no loss of an acknowledged record.
 
 pub use sim_scenario::COMPACTED;
 
@@ -133,18 +133,6 @@ pub enum Call {
         /// Replication factor.
         #[serde(default = "one_replica")]
         replicas: i16,
-        /// `min.insync.replicas`.
-        #[serde(default = "one_replica")]
-        min_insync: i16,
-        /// `retention.bytes`; `None` means that no records are deleted by size during the history.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        retention_bytes: Option<u64>,
-        /// `retention.ms`; `None` means that no records expire during the history.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        retention_ms: Option<u64>,
-        /// `delete.retention.ms`; `None` means that no tombstones expire during the history.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        delete_retention_ms: Option<u64>,
     },
     /// Adds partitions to a topic.
     GrowTopic {

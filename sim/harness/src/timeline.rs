@@ -320,7 +320,7 @@ impl Timeline {
             Event::AclsApplied { end } => format!("authorizes with the metadata below {end}"),
             Event::Denied { api } => format!("denied an operation of API {api}"),
             Event::LoginFailed => "rejected a login".to_owned(),
-            Event::ReplayChecked(_) => return None,
+            Event::Appending { .. } | Event::ReplayChecked(_) => return None,
             Event::Answered(_) | Event::LoggedIn | Event::Connected | Event::Disconnected => return None,
         })
     }
@@ -365,13 +365,9 @@ fn describe_call(call: &Call) -> String {
         Call::ListOffsets { topic, partition, timestamp } => {
             format!("offset of {topic}-{partition} at {timestamp}")
         }
-        Call::CreateTopic { topic, partitions, durable, replicas, min_insync, .. } => {
+        Call::CreateTopic { topic, partitions, durable, replicas } => {
             let promise = if *durable { "durable" } else { "page cache" };
-            let replicated = if *replicas == 1 {
-                String::new()
-            } else {
-                format!(", {replicas} replicas, min ISR {min_insync}")
-            };
+            let replicated = if *replicas == 1 { String::new() } else { format!(", {replicas} replicas") };
             format!("create {topic}, {partitions} partitions{replicated}, {promise}")
         }
         Call::GrowTopic { topic, partitions } => format!("grow {topic} to {partitions} partitions"),

@@ -64,6 +64,10 @@ impl<D: Disk> Store<D> {
     /// Continues an append for which the log is prepared.
     pub(super) fn write_append(&mut self, mut append: Append, now: Instant) -> Progress {
         let (key, bytes) = (append.key, append.bytes());
+        if self.reports_batches && matches!(append.source, Source::Producers(_)) {
+            let pieces = Vec::from_iter(append.batches.iter().flat_map(|it| [&it.head[..], &it.rest[..]]));
+            self.report_event(Event::Appending { partition: key, batches: pieces.concat().into() });
+        }
         let (Ok(()), Some(stored)) = (self.check(), self.logs.attached(key)) else {
             return self.refuse_append(append, now);
         };

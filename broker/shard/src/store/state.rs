@@ -45,6 +45,8 @@ pub struct Store<D: Disk> {
     pub(super) is_checking_retention: bool,
     /// Whether the shutdown has left a log that the next start must recover.
     pub(super) needs_recovery: bool,
+    /// Whether it reports [`Event::Appending`].
+    pub reports_batches: bool,
     pub(super) full: DiskFullReporter,
     /// The three queues are empty between two turns of the shard.
     pub(super) events: VecDeque<(PartitionKey, LogEvent<D>)>,
@@ -141,6 +143,7 @@ impl<D: Disk> Store<D> {
             rewrites: BTreeMap::new(),
             is_checking_retention: false,
             needs_recovery: false,
+            reports_batches: false,
             full: DiskFullReporter::with_monitor(dir.space.clone()),
             events: VecDeque::new(),
             reports: VecDeque::new(),

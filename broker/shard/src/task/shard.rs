@@ -75,7 +75,8 @@ impl<R: Runtime> Shard<R> {
     ) -> Shard<R> {
         let ShardHandles { assignments, proposals, file_ranges, corruption, remote, .. } = handles;
         let (io, now) = (IoTasks::new(&rt, &dir), rt.now());
-        let store = Store::new(dir.clone(), settings, handles.open_files_max, now);
+        let mut store = Store::new(dir.clone(), settings, handles.open_files_max, now);
+        store.reports_batches = rt.checks_replay();
         let replicas =
             Replicas::new(settings, remote.is_some(), dir.unopened.clone(), corruption.clone(), now);
         let cleanup = Cleanup::new(settings, dir.clone(), io.sender(), corruption.clone(), now);

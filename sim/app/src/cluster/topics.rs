@@ -79,10 +79,6 @@ impl Cluster {
             partitions: topic.partitions.len() as i32,
             durable: configs.get("flush.messages")? == "1",
             replicas: topic.partitions.first()?.replica_nodes.len() as i16,
-            min_insync: configs.get("min.insync.replicas")?.parse().ok()?,
-            retention_bytes: None,
-            retention_ms: None,
-            delete_retention_ms: None,
         };
         let recorder = self.nodes.recorder();
         recorder.finish(CLIENT_ID, recorder.invoke(CLIENT_ID, call), Step::Ok { reply: Reply::Done });

@@ -1,19 +1,14 @@
 //! Lists the checkers of a history and of a simulation.
 
-use super::durability::{
-    acked_durable, acked_offset, acked_synced, definite_error, log_dir_failures, recovered,
-};
+use super::durability::{acked_synced, log_dir_failures, recovered};
 use super::groups::{committed_offsets, owners, skipped_records};
 use super::liveness::{bounded, isolated_leaders, isolation, progress};
-use super::log::{
-    in_range, log_starts, one_record, order, polls, sequences, tombstones, truncation_detection, watermark,
-};
 use super::quorum::{
     broker_fencing, committed, configs, image, one_vote, quorum_epochs, snapshot_below, stable_leadership,
     stale_epochs, topic_ids,
 };
-use super::replication::{complete_leader, idle_logs, in_sync, log_matching, one_leader, partition_epochs};
-use super::support::allowed_starts::AllowedStarts;
+use super::records::{all_served, client_records, one_log, records_kept, truncation_detection};
+use super::replication::{idle_logs, in_sync, one_leader, partition_epochs};
 use super::{
     Checker, Checkers, Expected, RegisteredChecker, admin, audits, durability, log_dirs, membership, quorum,
     registry, security, share, tiers, transactions,
@@ -27,6 +22,11 @@ pub(super) fn with_events(checker: impl Checker + 'static) -> RegisteredChecker 
 /// Registers a checker that does not receive broker events.
 pub(super) fn without_events(checker: impl Checker + 'static) -> RegisteredChecker {
     RegisteredChecker::new(Box::new(checker), false)
+}
+
+/// Makes a checker leave out the nodes whose files a fault has changed.
+fn of_intact_nodes(registered: RegisteredChecker) -> RegisteredChecker {
+    RegisteredChecker { needs_intact_files: true, ..registered }
 }
 
 impl Checkers {
@@ -45,13 +45,6 @@ impl Checkers {
         self.checkers.is_empty()
     }
 
-    /// Stops the checkers that do not apply to the damage phase.
-    pub fn begin_damage_phase(&mut self) {
-        for registered in &mut self.checkers {
-            registered.has_stopped = !durability::damage::CHECKERS.contains(&registered.checker.name());
-        }
-    }
-
     /// Stops the checkers that do not apply to the degraded phase.
     pub fn begin_degraded_phase(&mut self) {
         for registered in &mut self.checkers {
@@ -68,7 +61,7 @@ impl Checkers {
             calm: false,
             sound: true,
         });
-        all.context.starts = AllowedStarts::trusting_brokers();
+        all.context.records.permit_all_deletions();
         // It stays in the list, so that its rules are reported as not evaluated.
         all.checkers.iter_mut().for_each(|it| it.has_stopped = it.checker.name() == "topic_ids");
         all
@@ -76,37 +69,27 @@ impl Checkers {
 
     /// The checkers of client operations. `has_events` is whether they also get broker events.
     fn of_clients(has_events: bool) -> Checkers {
-        let mut checkers = Checkers::with(vec![
-            with_events(acked_durable::AckedDurable::default()),
-            without_events(tombstones::Tombstones::default()),
-            without_events(one_record::OneRecord::default()),
-            without_events(acked_offset::AckedOffset::default()),
-            without_events(order::Order::default()),
-            with_events(watermark::Watermark::default()),
-            without_events(polls::Polls::default()),
-            without_events(in_range::InRange::default()),
+        Checkers::with(vec![
+            without_events(client_records::ClientRecords::default()),
             without_events(truncation_detection::TruncationDetection::default()),
+            without_events(quorum::topic_changes::TopicChanges::default()),
             without_events(owners::Owners::default()),
             without_events(skipped_records::SkippedRecords::default()),
             without_events(committed_offsets::CommittedOffsets::new(has_events)),
-            with_events(definite_error::DefiniteError::default()),
             without_events(configs::Configs::default()),
-        ]);
-        checkers.context.starts = AllowedStarts::trusting_brokers();
-        checkers
+        ])
     }
 
     /// The checkers of client operations, plus those that inspect broker events and disks.
     pub fn of_simulation(expected: &Expected) -> Checkers {
         let Expected { budget, voters, calm, sound } = *expected;
         let mut all = Checkers::of_clients(true);
-        all.context.starts = AllowedStarts::default();
         all.checkers.extend([
+            with_events(records_kept::RecordsKept),
+            with_events(one_log::OneLog),
+            without_events(all_served::AllServed),
             with_events(acked_synced::AckedSynced::default()),
-            without_events(log_matching::LogMatching::default()),
-            with_events(complete_leader::CompleteLeader::default()),
             with_events(in_sync::InSync::default()),
-            with_events(log_starts::LogStarts::default()),
             with_events(one_leader::OneLeader::default()),
             with_events(one_vote::OneVote::default()),
             without_events(topic_ids::TopicIds::default()),
@@ -117,16 +100,13 @@ impl Checkers {
             without_events(image::Image::default()),
             with_events(stale_epochs::StaleEpochs::default()),
             with_events(partition_epochs::PartitionEpochs::default()),
-            without_events(sequences::Sequences),
             with_events(broker_fencing::BrokerFencing::new(calm)),
-            with_events(recovered::Recovered::default()),
+            of_intact_nodes(with_events(recovered::Recovered::default())),
             with_events(durability::replayed_state::ReplayedState),
-            with_events(durability::file_removals::FileRemovals::default()),
+            of_intact_nodes(with_events(durability::file_removals::FileRemovals::default())),
             with_events(durability::paused_leaders::PausedLeaders::default()),
-            with_events(durability::corrupt_journal::CorruptJournal::default()),
-            with_events(durability::set_aside::SetAside::default()),
-            without_events(durability::stored_files::StoredFiles),
-            without_events(durability::damage::Damage),
+            of_intact_nodes(with_events(durability::corrupt_journal::CorruptJournal::default())),
+            of_intact_nodes(without_events(durability::stored_files::StoredFiles)),
             without_events(progress::Progress::Recovery),
             without_events(progress::Progress::Majority),
             with_events(isolated_leaders::IsolatedLeaders::default()),
@@ -135,7 +115,6 @@ impl Checkers {
             with_events(log_dir_failures::LogDirFailures::new(sound)),
             with_events(stable_leadership::StableLeadership::default()),
             without_events(bounded::Bounded::new(budget)),
-            without_events(audits::lookups::Lookups::default()),
             without_events(audits::fetch_sessions::FetchSessions),
             with_events(audits::fetch_waits::FetchWaits::default()),
             without_events(audits::group_timeouts::GroupTimeouts),
@@ -158,13 +137,9 @@ impl Checkers {
 /// The checkers of the features that have their own clients.
 fn of_features() -> Vec<RegisteredChecker> {
     vec![
-        without_events(transactions::committed_reads::CommittedReads),
-        without_events(transactions::atomicity::Atomicity),
-        without_events(transactions::acked_commits::AckedCommits),
-        without_events(transactions::stable_offsets::StableOffsets::default()),
+        without_events(transactions::outcomes::Outcomes),
         without_events(transactions::fencing::Fencing::default()),
         without_events(transactions::exactly_once::ExactlyOnce::default()),
-        without_events(transactions::unique_records::UniqueRecords),
         without_events(transactions::read_cycles::ReadCycles::default()),
         with_events(transactions::producer_errors::ProducerErrors::default()),
         with_events(transactions::decided_markers::DecidedMarkers::default()),
@@ -181,7 +156,7 @@ fn of_features() -> Vec<RegisteredChecker> {
         with_events(log_dirs::replica_dirs::ReplicaDirs::default()),
         with_events(log_dirs::offline_dirs::OfflineDirs::default()),
         without_events(admin::balancing::Balancer::default()),
-        with_events(tiers::remote_objects::RemoteObjects::default()),
+        without_events(tiers::remote_objects::RemoteObjects::default()),
         without_events(tiers::remote_work::RemoteWork),
         without_events(registry::schema_ids::SchemaIds::default()),
         without_events(registry::subject_versions::SubjectVersions::default()),

@@ -2,8 +2,8 @@
 //!
 //! A checker is a pure fold: it takes an observation, updates its state and reports violations. It never
 //! stops the run or hides another checker's violations. [`Checkers`] pairs invocations with completions for
-//! all of them, and maintains the shared [`Context`], such as which topics are durable and how many power
-//! losses have occurred.
+//! all of them, and maintains the shared [`Context`], such as the [model](records) of the
+//! records.
 //!
 //! `docs/simulator/invariants.md` lists the invariants by number.
 
@@ -17,10 +17,10 @@ pub mod durability;
 pub mod groups;
 mod list;
 pub(crate) mod liveness;
-pub(crate) mod log;
 pub mod log_dirs;
 pub mod membership;
 pub mod quorum;
+pub mod records;
 pub mod registry;
 pub(crate) mod replication;
 pub mod security;
@@ -35,21 +35,20 @@ pub use durability::recovered::{InconsistentFile, Replayed};
 pub use liveness::Attempt;
 pub use liveness::Finding;
 pub use liveness::isolation::Probed;
-pub use log::sequences::Sequenced;
 pub use quorum::committed::Batch;
 pub use quorum::metadata::{Metadata, Snapshot};
 pub use rule::{Rule, RuleCount};
 pub use sim_scenario::Usage;
-pub use support::allowed_starts::Stored;
 
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
 use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
 use crate::oracle::data_dir::reports::Verdict;
 #[cfg(test)]
 use list::{with_events, without_events};
-use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
-use runtime::{Event, OfflineReason};
-use std::collections::BTreeMap;
+use model::{BrokerId, Instant, PartitionKey, TopicId};
+use records::{Exchange, Records, Request, Surroundings};
+use runtime::Event;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks one invariant.
 pub trait Checker: Send {
@@ -104,19 +103,10 @@ pub enum Seen<'a> {
         /// The cluster metadata now on its disk.
         metadata: &'a Metadata,
     },
-    /// A broker has just advanced a log start offset.
-    Trimmed {
-        /// Broker ID.
-        broker: BrokerId,
-        /// The partition.
-        partition: PartitionKey,
-        /// The new log start offset.
-        start: Offset,
-        /// The batches on disk, including those below `start` that are not deleted yet.
-        stored: &'a [Stored],
-        /// The latest time that the broker's wall clock has shown, in milliseconds since the epoch.
-        now_ms: i64,
-    },
+    /// A client has sent a request that the model of the records checks.
+    Sent(&'a Request),
+    /// A broker has sent the response to such a request.
+    Answered(&'a Exchange<'a>),
     /// Each file on a broker's disk was compared with its expected contents.
     Scrubbed {
         /// Broker ID.
@@ -157,6 +147,20 @@ pub enum Seen<'a> {
     Liveness(&'a Finding<'a>),
 }
 
+impl Seen<'_> {
+    /// The node whose files or events it shows.
+    fn node(&self) -> Option<BrokerId> {
+        match *self {
+            Seen::Event { broker, .. }
+            | Seen::Replayed { broker, .. }
+            | Seen::Scrubbed { broker, .. }
+            | Seen::FileRemoved { broker, .. }
+            | Seen::FilesCompared(broker, _) => Some(broker),
+            _ => None,
+        }
+    }
+}
+
 /// How an operation ended.
 #[derive(Clone, Copy, Debug)]
 pub enum Outcome<'a> {
@@ -177,8 +181,6 @@ pub struct Operation {
     pub id: u64,
     /// The request.
     pub call: Call,
-    /// The [era](Context::era) of its topic when the operation started.
-    pub era: u32,
 }
 
 impl Operation {
@@ -281,6 +283,8 @@ struct RegisteredChecker {
     checker: Box<dyn Checker>,
     /// Whether the checker receives broker events, which are most of all observations.
     wants_events: bool,
+    /// Whether it assumes that only a broker changes its files, and so leaves out the damaged nodes.
+    needs_intact_files: bool,
     has_stopped: bool,
     /// One for each of its rules.
     counts: Vec<RuleCount>,
@@ -291,7 +295,7 @@ impl RegisteredChecker {
         let (invariant, name) = (checker.invariant(), checker.name());
         let unused = |&rule| RuleCount { invariant, checker: name, rule, count: 0 };
         let counts = checker.rules().iter().map(unused).collect();
-        RegisteredChecker { checker, wants_events, has_stopped: false, counts }
+        RegisteredChecker { checker, wants_events, needs_intact_files: false, has_stopped: false, counts }
     }
 }
 
@@ -299,13 +303,16 @@ impl RegisteredChecker {
 pub struct Checkers {
     checkers: Vec<RegisteredChecker>,
     open: BTreeMap<u64, Operation>,
+    /// The topic IDs that clients have seen.
+    learned: BTreeSet<TopicId>,
     context: Context,
     report: Report,
 }
 
 impl Checkers {
     fn with(checkers: Vec<RegisteredChecker>) -> Checkers {
-        Checkers { checkers, open: BTreeMap::new(), context: Context::default(), report: Report::default() }
+        let (open, learned, context, report) = Default::default();
+        Checkers { checkers, open, learned, context, report }
     }
 
     /// A single checker, which receives every observation.
@@ -314,9 +321,9 @@ impl Checkers {
         Checkers::with(vec![with_events(checker)])
     }
 
-    /// Permits the losses that `unclean.leader.election.enable=true` permits.
-    pub fn allow_unclean_elections(&mut self) {
-        self.context.unclean = Some(Default::default());
+    /// The model of the records.
+    pub fn records(&mut self) -> &mut Records {
+        &mut self.context.records
     }
 
     /// Records the failure of another program's client or check.
@@ -362,7 +369,8 @@ impl Checkers {
 
     /// Registers the name of a topic ID.
     pub fn learn(&mut self, id: TopicId, name: &str) {
-        if self.context.names.insert(id, name.to_string()).is_none() {
+        self.context.names.insert(id, name.to_string());
+        if self.learned.insert(id) {
             self.see(&Seen::Topic { id, name });
         }
     }
@@ -372,35 +380,21 @@ impl Checkers {
         self.context.now = entry.time;
         match &entry.step {
             Step::Invoke { call } => {
-                if let Call::CreateTopic { topic, durable, replicas, min_insync, .. } = call {
+                if let Call::CreateTopic { topic, durable, replicas, .. } = call {
                     self.context.durable.entry(topic.clone()).or_insert(*durable);
-                    if *replicas > 1 {
-                        self.context.replicated.entry(topic.clone()).or_insert(*min_insync as usize);
-                    }
+                    self.context.replicated.extend((*replicas > 1).then(|| topic.clone()));
                 }
                 if let Call::MovePartition { topic, .. } = call {
-                    self.context.mark_reassigned(topic);
+                    self.context.moved.insert(topic.clone());
                 }
-                self.context.starts.invoked(call);
-                let operation = Operation {
-                    client: entry.client.clone(),
-                    id: entry.op,
-                    call: call.clone(),
-                    era: call.topic().map_or(0, |topic| self.context.era(topic)),
-                };
+                let operation = Operation { client: entry.client.clone(), id: entry.op, call: call.clone() };
                 self.see(&Seen::Invoked(&operation));
                 self.open.insert(entry.op, operation);
             }
             Step::Ok { reply } => self.done(entry.op, Outcome::Ok(reply)),
             Step::Fail { error } => self.done(entry.op, Outcome::Fail(error)),
             Step::Info { error } => self.done(entry.op, Outcome::Info(error)),
-            Step::Note { note } => {
-                if let Note::PowerLost { broker } = note {
-                    self.context.power_losses += 1;
-                    self.context.cache_lost(BrokerId(*broker), None);
-                }
-                self.see(&Seen::Note(note));
-            }
+            Step::Note { note } => self.see(&Seen::Note(note)),
         }
     }
 
@@ -408,9 +402,6 @@ impl Checkers {
     /// broker, and is ignored.
     fn done(&mut self, op: u64, outcome: Outcome<'_>) {
         if let Some(operation) = self.open.remove(&op) {
-            if let Outcome::Ok(reply) = outcome {
-                self.context.starts.on_response(&operation.call, reply);
-            }
             self.see(&Seen::Done(&operation, outcome));
         }
     }
@@ -419,63 +410,13 @@ impl Checkers {
     pub fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
         self.context.now = now.0;
         let context = &mut self.context;
-        if let Seen::Event { broker, event } = seen {
-            context.track_unclean_elections(*broker, event);
-            context.track_skipped_batches(*broker, event);
-        }
         if let Some((_, _, observed)) = transactions::observed(seen) {
-            context.transactions.observe(now, observed, &context.starts);
+            context.transactions.observe(now, observed, context.records.take_decided());
         }
-        let tp = |names: &BTreeMap<TopicId, String>, key: &PartitionKey| {
-            names.get(&key.topic).map(|name| (name.clone(), key.index.0))
-        };
-        match seen {
-            Seen::Event {
-                broker,
-                event: Event::InSync { partition, epoch, partition_epoch, members },
-                ..
-            } => {
-                let members = members.iter().copied();
-                context.exposure.in_sync(*partition, *broker, *epoch, *partition_epoch, members);
-            }
-            Seen::Event { broker, event: Event::Fenced(why) } if loses_cache(*why) => {
-                context.cache_lost(*broker, None);
-            }
-            Seen::Event { broker, event: Event::DirectoryFailed { directory, why } } if loses_cache(*why) => {
-                context.cache_lost(*broker, Some(context.conditions.settings.disk_of(*directory)));
-            }
-            Seen::Event { event: Event::IsrWritten { partition, partition_epoch, .. }, .. } => {
-                context.exposure.decided(*partition, *partition_epoch);
-            }
-            Seen::Event { event: Event::Recovered { partition, start, .. }, .. }
-                if !context.is_tiered(*partition) =>
-            {
-                if let Some(tp) = tp(&context.names, partition) {
-                    context.starts.on_recovered(tp, *start);
-                }
-            }
-            Seen::Event { event: Event::Left { partition }, .. } => {
-                context.left.extend(tp(&context.names, partition));
-            }
-            Seen::Trimmed { partition, start, stored, now_ms, .. } => {
-                if let Some(tp) = tp(&context.names, partition) {
-                    let from = context.starts.may_begin(&tp);
-                    let both = context
-                        .is_tiered(*partition)
-                        .then(|| context.bucket.with_remote(*partition, from, stored));
-                    context.starts.on_start_advanced(tp, *start, both.as_deref().unwrap_or(stored), *now_ms);
-                }
-            }
-            _ => {}
-        }
-        match tiers::observed(seen) {
-            Some(tiers::Observed::Checkpointed(partition, start)) => {
-                if let Some(tp) = tp(&context.names, partition) {
-                    context.starts.on_recovered(tp, *start);
-                }
-            }
-            Some(tiers::Observed::Disabling(topic)) => context.starts.trust(topic),
-            _ => {}
+        if let Seen::Audited(Audited { what: audits::Observation::Records(observed), .. }) = seen
+            && let records::Observed::FilesChanged(node) = observed
+        {
+            context.damaged.insert(*node);
         }
         self.see(seen);
     }
@@ -489,9 +430,20 @@ impl Checkers {
         if self.context.conditions.tracks_security {
             self.context.security.observe(self.context.now(), seen);
         }
+        let Context { now, records, conditions, placement, leaders, bucket, names, .. } = &mut self.context;
+        if !self.checkers.is_empty() {
+            records.observe(
+                Instant(*now),
+                seen,
+                Surroundings { conditions, placement, leaders, bucket, names },
+            );
+        }
         let is_event = matches!(seen, Seen::Event { .. });
-        for RegisteredChecker { checker, wants_events, has_stopped, counts } in &mut self.checkers {
-            if *has_stopped || is_event && !*wants_events {
+        let is_damaged = seen.node().is_some_and(|node| self.context.damaged.contains(&node));
+        for RegisteredChecker { checker, wants_events, needs_intact_files, has_stopped, counts } in
+            &mut self.checkers
+        {
+            if *has_stopped || is_event && !*wants_events || is_damaged && *needs_intact_files {
                 continue;
             }
             checker.see(seen, &self.context, &mut self.report);
@@ -506,11 +458,6 @@ impl Checkers {
         }
         self.context.bucket.observe(self.context.now(), seen);
     }
-}
-
-/// Whether it is unknown what part of the page cache reaches the disk after this failure.
-fn loses_cache(why: OfflineReason) -> bool {
-    matches!(why, OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable)
 }
 
 #[cfg(test)]

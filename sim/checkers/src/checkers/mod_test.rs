@@ -15,7 +15,8 @@ fn checkers_that_match_events_receive_them() {
         };
         let mut files = folders.map(|folder| folder.unwrap().path().join(format!("{name}.rs")));
         let file = files.find(|file| file.exists()).expect("each checker has a file of its name");
-        let matches_events = std::fs::read_to_string(file).unwrap().contains("Seen::Event");
+        let text = std::fs::read_to_string(file).unwrap();
+        let matches_events = text.contains("Seen::Event") || text.contains("records.report(");
         assert_eq!(heeds_events, matches_events, "{}", checker.name());
     }
 }

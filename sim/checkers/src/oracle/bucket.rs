@@ -1,6 +1,6 @@
 //! Reads the names and the batches of the objects in a bucket, in the layout of Aiven's plugin.
 
-use crate::checkers::{Batch, Stored};
+use crate::checkers::Batch;
 use bytes::Bytes;
 use model::{Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use records::batch::{BatchHeader, check_crc, split};
@@ -53,6 +53,15 @@ impl ObjectName {
     }
 }
 
+/// What retention needs to know of a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stored {
+    /// Size in bytes.
+    pub len: u64,
+    /// The batch's maximum timestamp.
+    pub latest_ms: i64,
+}
+
 /// A batch in either tier: what identifies it, and what retention needs of it.
 pub type SizedBatch = (Batch, Stored);
 
@@ -66,7 +75,7 @@ pub fn batches(bytes: Bytes) -> Result<Vec<SizedBatch>, String> {
         if let Some((last, _)) = all.last().filter(|(last, _)| last.end != base) {
             return Err(format!("the batch at offset {base} follows the end offset {}", last.end));
         }
-        let stored = Stored { base, len: header.total_len() as u64, latest_ms: header.max_timestamp.0 };
+        let stored = Stored { len: header.total_len() as u64, latest_ms: header.max_timestamp.0 };
         all.push((Batch { base, end, epoch: header.leader_epoch, crc: header.crc }, stored));
     }
     Ok(all)

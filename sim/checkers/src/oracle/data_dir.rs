@@ -14,7 +14,7 @@ use super::metadata::DIR as METADATA;
 use super::producers::ProducerEntry;
 use super::replica_dirs::FUTURE;
 use super::{metadata, producers};
-use crate::checkers::{Batch, Metadata, Replayed, Sequenced, Stored};
+use crate::checkers::{Batch, Metadata, Replayed};
 use crate::history::COMPACTED;
 use bytes::Bytes;
 use model::{LeaderEpoch, LogEnd, Offset, PartitionIndex, PartitionKey, TopicId};
@@ -45,6 +45,8 @@ struct Segment<'a> {
     /// Path without the extension.
     stem: &'a str,
     batches: Vec<SegmentBatch>,
+    /// The bytes of each.
+    contents: Vec<Bytes>,
     /// Bytes after the last valid batch.
     rest: usize,
 }
@@ -60,7 +62,6 @@ struct SegmentBatch {
     crc: u32,
     max_timestamp: i64,
     producer: Option<ProducerEntry>,
-    sequenced: Option<Sequenced>,
 }
 
 impl SegmentBatch {
@@ -74,7 +75,6 @@ impl SegmentBatch {
             crc: header.crc,
             max_timestamp: header.max_timestamp.0,
             producer: producers::signature(header),
-            sequenced: sequenced(header),
         }
     }
 }
@@ -112,11 +112,10 @@ pub fn replay(files: &Files, topics: &BTreeMap<String, TopicId>) -> Replay {
         if let Some(key) = key(files, log.dir).or_else(|| key_by_name(files, &log, topics)) {
             let batches = batches(&log).into_iter().map(|(batch, ..)| batch).collect();
             let (start, end) = (Offset(log.start), LogEnd(Offset(log.end)));
-            let placed = log.segments.iter().flat_map(|segment| &segment.batches);
-            // A group coordinator writes every transactional batch with sequence number 0.
-            let kept = placed.filter(|placed| placed.base >= log.start && !log.dir.starts_with(OFFSETS));
-            let sequenced = kept.filter_map(|placed| placed.sequenced).collect();
-            replay.logs.insert(key, Replayed { start, end, batches, sequenced });
+            let all = log.segments.iter().flat_map(|segment| segment.batches.iter().zip(&segment.contents));
+            let contents =
+                all.filter(|(it, _)| it.base >= log.start).map(|(_, bytes)| bytes.clone()).collect();
+            replay.logs.insert(key, Replayed { start, end, batches, contents });
         }
     }
     replay
@@ -131,31 +130,20 @@ pub fn checkpointed_starts(files: &Files) -> impl Iterator<Item = (PartitionKey,
 
 /// Appends the batches that only the journal has, as one more segment.
 fn continue_from_journal(log: &mut Log<'_>, files: &Files, journal: &Journal) {
-    let mut segment = Segment { base: log.end, stem: log.dir, batches: Vec::new(), rest: 0 };
+    let mut segment =
+        Segment { base: log.end, stem: log.dir, batches: Vec::new(), contents: Vec::new(), rest: 0 };
     for entry in journal.entries_of(files, log.dir) {
         let mut rest = &entry.batches[..];
         while let Some((header, len)) = batch_at(rest).filter(|_| entry.from <= log.end) {
             if header.base_offset.0 >= log.end {
                 segment.batches.push(SegmentBatch::new(&header, 0));
+                segment.contents.push(entry.batches.slice_ref(&rest[..len]));
                 log.end = header.next_offset().0;
             }
             rest = &rest[len..];
         }
     }
     log.segments.push(segment);
-}
-
-/// All batches of the single log in these files, including those below the log start offset.
-pub fn stored(files: &Files) -> Vec<Stored> {
-    let (mut logs, journal) = (logs(files, &BTreeMap::new()), Journal::read(files));
-    logs.iter_mut().for_each(|log| continue_from_journal(log, files, &journal));
-    let batches = logs.iter().flat_map(|log| &log.segments).flat_map(|segment| &segment.batches);
-    let stored = |placed: &SegmentBatch| Stored {
-        base: Offset(placed.base),
-        len: placed.len,
-        latest_ms: placed.max_timestamp,
-    };
-    batches.map(stored).collect()
 }
 
 /// The segments of every log in these files. `cleaned` gives the offset up to which a log is compacted, for
@@ -205,24 +193,13 @@ fn listed_end(files: &Files, dir: &str) -> Option<i64> {
 }
 
 /// Whether `text`, the contents of a `partition.metadata` file, names this topic.
-pub fn is_of(text: &[u8], topic: TopicId) -> bool {
+fn is_of(text: &[u8], topic: TopicId) -> bool {
     std::str::from_utf8(text).is_ok_and(|text| topic_id(text) == Some(topic))
 }
 
 fn topic_id(text: &str) -> Option<TopicId> {
     let id = text.lines().find_map(|line| line.strip_prefix("topic_id: "))?;
     id.trim().parse().ok().map(TopicId)
-}
-
-/// The sequence numbers of a batch; `None` unless it is a data batch from an idempotent producer.
-fn sequenced(header: &BatchHeader) -> Option<Sequenced> {
-    (header.producer_id.0 >= 0 && !header.is_control()).then(|| Sequenced {
-        base: header.base_offset,
-        producer: header.producer_id,
-        epoch: header.producer_epoch,
-        first: header.base_sequence,
-        last: header.last_sequence(),
-    })
 }
 
 /// A log's batches, from its start, each with its segment's path and its position there.
@@ -341,7 +318,8 @@ fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoi
     for (n, (base, stem, bytes)) in parts.iter().copied().enumerate() {
         whole &= base == end;
         let next = parts.get(n + 1);
-        let mut segment = Segment { base, stem, batches: Vec::new(), rest: bytes.len() };
+        let mut segment =
+            Segment { base, stem, batches: Vec::new(), contents: Vec::new(), rest: bytes.len() };
         while whole && segment.rest > 0 {
             let position = bytes.len() - segment.rest;
             if next.is_some_and(|(base, _, next)| *base == end && is_stale(&bytes[position..], next)) {
@@ -350,6 +328,7 @@ fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoi
             match batch_at(&bytes[position..]) {
                 Some((header, len)) if follows(header.base_offset.0, end) => {
                     segment.batches.push(SegmentBatch::new(&header, position));
+                    segment.contents.push(bytes.slice(position..position + len));
                     segment.rest -= len;
                     end = header.next_offset().0;
                 }

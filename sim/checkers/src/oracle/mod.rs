@@ -4,7 +4,6 @@
 pub mod assignments;
 pub mod bucket;
 pub mod cleanup;
-pub mod committed_records;
 mod compaction;
 pub mod data_dir;
 mod journal;

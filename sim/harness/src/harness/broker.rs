@@ -6,18 +6,18 @@ mod disks;
 pub(super) use disks::FaultyDisks;
 
 use crate::recorder::{MachineInspector, Recorder};
+use model::BrokerId;
 use model::time::{Duration, Instant};
-use model::{BrokerId, PartitionKey};
 use sim_checkers::checkers::Metadata;
-use sim_checkers::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, stored};
+use sim_checkers::history::Note;
+use sim_checkers::oracle::data_dir::{Files, LOG_STARTS, replay};
 use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use sim_checkers::oracle::voters::{self, META_PROPERTIES};
 use sim_checkers::time::START;
-use sim_runtime::disk::{DiskControl, Rot};
+use sim_runtime::disk::{DiskControl, Rot, Snapshot};
 use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
 
@@ -124,6 +124,8 @@ struct State {
     corrupt_journal: Option<(usize, Rot)>,
     /// Configs that replace the scenario's.
     overrides: &'static [(&'static str, &'static str)],
+    /// The consecutive processes that have exited with an error.
+    failed_starts: u32,
     /// Whether the operator formats the disk as a replacement, even if the first one was not formatted.
     formats_replacement: bool,
     /// What the operator runs before the next start.
@@ -141,7 +143,7 @@ impl Broker {
         main: SharedMain,
     ) -> Broker {
         let (metadata_disk, records_disk, voters_disk) = (node.disk(), node.disk(), node.disk());
-        let log_node = node.clone();
+        let clock = node.clock();
         let inspector = MachineInspector {
             metadata: Arc::new(move || {
                 replay(&files(&metadata_disk, is_metadata), &BTreeMap::new()).metadata
@@ -149,11 +151,7 @@ impl Broker {
             metadata_records: Arc::new(move |offsets| {
                 records_at(&files(&records_disk, |path| is_metadata(path) && path.ends_with(".log")), offsets)
             }),
-            log: Arc::new(move |partition| {
-                let mut logs = log_node.disks().into_iter().map(|disk| log_of(&disk, partition));
-                let log = logs.find(|files| !files.is_empty()).unwrap_or_default();
-                (stored(&log), log_node.clock().latest_wall_ms())
-            }),
+            wall_ms: Arc::new(move || clock.latest_wall_ms()),
             voter_files: Arc::new(move || {
                 voters::read(&files(&voters_disk, |path| {
                     path.starts_with(METADATA_DIR) || path == META_PROPERTIES
@@ -164,6 +162,7 @@ impl Broker {
         recorder.name_broker(node.id(), BrokerId(id), inspector);
         if recorder.has_checkers() {
             recorder.observe_broker(&node, BrokerId(id));
+            recorder.with_records(|records| records.set_defaults(&spec.configs));
         }
         let inner = Inner {
             world: world.clone(),
@@ -255,6 +254,21 @@ impl Broker {
         self.lock().overrides = overrides;
     }
 
+    /// Whether its last two processes have each exited with an error.
+    pub(super) fn fails_to_start(&self) -> bool {
+        self.lock().failed_starts >= 2
+    }
+
+    /// Kills the process, mounts these disks again and restarts the broker after `down_ms`, which heals
+    /// `fault`.
+    pub(super) fn remount(&self, disks: &[usize], keeps_page_cache: bool, down_ms: u64, fault: &str) {
+        self.kill(down_ms, fault);
+        disks.iter().for_each(|disk| self.disks[*disk].remount(keeps_page_cache));
+        if !keeps_page_cache {
+            self.inner.recorder.note(Note::PowerLost { broker: self.id });
+        }
+    }
+
     /// Cuts the power until `start` is called.
     pub fn power_off(&self) {
         self.down(None, None);
@@ -288,6 +302,11 @@ impl Broker {
     /// The cluster metadata on its disk.
     pub(super) fn metadata(&self) -> Metadata {
         replay(&files(&self.disks[0], is_metadata), &BTreeMap::new()).metadata
+    }
+
+    /// The cluster metadata that would survive a power loss.
+    pub(super) fn durable_metadata(&self) -> Metadata {
+        replay(&files_in(&self.disks[0].durable(), is_metadata), &BTreeMap::new()).metadata
     }
 
     /// Schedules a downtime of `down_ms`, or until `start` if `None`.
@@ -386,6 +405,8 @@ impl Broker {
             let result = main(runtime, spec, Stop(stop_requested)).await;
             // After a kill, the next process repeats them.
             broker.lock().log_commands.drain(..commands);
+            let failed_starts = broker.lock().failed_starts;
+            broker.lock().failed_starts = if result.is_err() { failed_starts + 1 } else { 0 };
             if let Err(why) = result {
                 broker.inner.recorder.remark(format!("b{} exited with an error: {why}", broker.id));
                 broker.lock().needs_operator = true;
@@ -405,36 +426,16 @@ impl Broker {
 
 /// The live contents of a disk's files whose paths match `wanted`.
 fn files(disk: &DiskControl, wanted: impl Fn(&str) -> bool) -> Files {
-    let snapshot = disk.live();
+    files_in(&disk.live(), wanted)
+}
+
+fn files_in(snapshot: &Snapshot, wanted: impl Fn(&str) -> bool) -> Files {
     let paths: Vec<String> = snapshot.files().map(|(path, _)| path.to_string_lossy().into_owned()).collect();
     let read = |path: String| {
         let bytes = snapshot.read(path.as_ref()).unwrap_or_default();
         (path, bytes)
     };
     paths.into_iter().filter(|path| wanted(path)).map(read).collect()
-}
-
-/// The segments of a partition's log as a process would read them now.
-fn log_of(disk: &DiskControl, partition: PartitionKey) -> Files {
-    let snapshot = disk.live();
-    let own = |path: &Path| {
-        let name = path.parent().and_then(Path::to_str).unwrap_or_default();
-        name.ends_with(&format!("-{}", partition.index))
-            && snapshot
-                .read(&path.with_file_name("partition.metadata"))
-                .is_some_and(|text| is_of(&text, partition.topic))
-    };
-    let segments =
-        snapshot.files().map(|(path, _)| path).filter(|path| path.extension() == Some("log".as_ref()));
-    let read = |path: &Path| Some((path.to_string_lossy().into_owned(), snapshot.read(path)?));
-    let mut files: Files = segments.filter(|path| own(path)).filter_map(read).collect();
-    // The retention of remote segments also counts the write buffer, whose batches only the journal has.
-    let paths = || snapshot.files().map(|(path, _)| path);
-    if paths().any(|path| path.ends_with("remote-prefix") && own(path)) {
-        let journal = paths().filter(|path| path.to_string_lossy().contains(".journal"));
-        files.extend(journal.filter(|path| path.components().count() == 1 || own(path)).filter_map(read));
-    }
-    files
 }
 
 /// Whether a file is needed to read the cluster metadata.

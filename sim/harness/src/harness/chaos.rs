@@ -4,6 +4,7 @@
 //! healthy ones plus all active faults, so faults can heal in any order.
 
 use super::broker::{Broker, FaultyDisks};
+use super::damage::Injector;
 use crate::recorder::Recorder;
 use model::BrokerId;
 use model::time::Duration;
@@ -24,6 +25,9 @@ const DRIFT_PPM_MAX: i32 = 500_000;
 /// The downtime before a node starts without one of its disks.
 const REBOOT_MS: u64 = 500;
 
+/// The interval at which a fault that destroys data asks whether that has another copy.
+const RETRY: Duration = Duration::from_millis(170);
+
 /// The fault injector.
 pub struct Chaos {
     world: World,
@@ -33,6 +37,7 @@ pub struct Chaos {
     clients: Vec<NodeHandle>,
     disk: DiskParams,
     link: LinkParams,
+    injector: Option<Injector>,
     active: Mutex<BTreeMap<String, ActiveFault>>,
     /// What each active partition blocks, by the name of its fault.
     partitions: Mutex<BTreeMap<String, Vec<Blocked>>>,
@@ -82,13 +87,14 @@ impl ActiveFault {
 
 impl Chaos {
     /// Creates an injector with no active faults. `disk` and `link` are the healthy parameters.
-    pub fn new(
+    pub(super) fn new(
         world: &World,
         recorder: &Arc<Recorder>,
         brokers: &[Broker],
         clients: Vec<NodeHandle>,
         disk: DiskParams,
         link: LinkParams,
+        injector: Option<Injector>,
     ) -> Arc<Chaos> {
         Arc::new(Chaos {
             world: world.clone(),
@@ -97,6 +103,7 @@ impl Chaos {
             clients,
             disk,
             link,
+            injector,
             active: Mutex::new(BTreeMap::new()),
             partitions: Mutex::new(BTreeMap::new()),
             injected: Mutex::default(),
@@ -128,12 +135,44 @@ impl Chaos {
     /// Injects a fault now, also after the fault phase. The next `heal` ends it.
     pub fn apply(self: &Arc<Chaos>, fault: &Fault) {
         let Some(broker) = self.brokers.iter().find(|b| b.id == fault.broker) else { return };
-        let controller = self.recorder.last_controller().map(|id| id.0);
-        let has_disks =
-            matches!(fault.action, Action::Disk { .. } | Action::Fail { .. } | Action::Wipe { .. });
+        let has_disks = matches!(
+            fault.action,
+            Action::Disk { .. } | Action::Fail { .. } | Action::Wipe { .. } | Action::Remount { .. }
+        );
         let disks = if has_disks { broker.choose_disks(fault) } else { Vec::new() };
+        match (&fault.action, &self.injector) {
+            (Action::Damage { .. } | Action::RollBack { .. }, Some(injector)) => {
+                self.world.spawn(self.clone().destroy(injector.clone(), fault.clone(), broker.clone()));
+            }
+            (Action::Wipe { .. }, Some(injector)) if injector.delays_wipe(broker, &disks) => {
+                let (chaos, fault) = (self.clone(), fault.clone());
+                self.world.spawn(async move {
+                    chaos.world.sleep(RETRY).await;
+                    chaos.inject(&fault);
+                });
+            }
+            _ => self.begin(fault, broker, &disks),
+        }
+    }
+
+    /// Waits until a damage or a rollback destroys no last copy, and injects it.
+    async fn destroy(self: Arc<Chaos>, injector: Injector, fault: Fault, broker: Broker) {
+        let pending = injector.prepare(fault.clone(), broker.clone()).await;
+        while !self.finished.load(Ordering::Relaxed) {
+            if injector.is_ready(&pending) {
+                self.begin(&fault, &broker, &[]);
+                return injector.inject(pending).await;
+            }
+            self.world.sleep(RETRY).await;
+        }
+    }
+
+    fn begin(self: &Arc<Chaos>, fault: &Fault, broker: &Broker, disks: &[usize]) {
+        let controller = self.recorder.last_controller().map(|id| id.0);
         let what = match &fault.action {
-            action if has_disks && broker.has_several_disks() => format!("{action:?} on the disks {disks:?}"),
+            action if !disks.is_empty() && broker.has_several_disks() => {
+                format!("{action:?} on the disks {disks:?}")
+            }
             Action::Partition { partition, .. } => {
                 format!("Partition {{ {} }}", partition.placed(fault.broker, controller))
             }
@@ -148,7 +187,11 @@ impl Chaos {
         match &fault.action {
             Action::Kill { down_ms } => broker.kill(*down_ms, &fault.name),
             Action::PowerLoss { down_ms } => broker.power_loss(*down_ms, &fault.name),
-            Action::Wipe { down_ms } => broker.wipe(&disks, *down_ms, &fault.name),
+            Action::Wipe { down_ms } => broker.wipe(disks, *down_ms, &fault.name),
+            Action::Remount { keeps_page_cache, down_ms } => {
+                broker.remount(disks, *keeps_page_cache, *down_ms, &fault.name)
+            }
+            Action::Damage { .. } | Action::RollBack { .. } => {}
             Action::Stop { down_ms } => broker.stop(*down_ms, &fault.name),
             Action::Pause { for_ms } => {
                 broker.node.pause();
@@ -184,7 +227,7 @@ impl Chaos {
             | Action::Link { for_ms, .. }
             | Action::Bucket { for_ms, .. }
             | Action::Peers { for_ms, .. } => {
-                self.activate(fault, *for_ms, &disks, broker);
+                self.activate(fault, *for_ms, disks, broker);
             }
         }
     }
@@ -375,16 +418,7 @@ impl Chaos {
                     links.brokers.apply_fault(fault);
                 }
                 Action::Peers { fault, .. } => links.brokers.apply_fault(fault),
-                Action::Disk { .. }
-                | Action::Clock { .. }
-                | Action::Fail { .. }
-                | Action::Kill { .. }
-                | Action::PowerLoss { .. }
-                | Action::Wipe { .. }
-                | Action::Stop { .. }
-                | Action::Pause { .. }
-                | Action::Bucket { .. }
-                | Action::Partition { .. } => {}
+                _ => {}
             }
         }
         links

@@ -1,6 +1,7 @@
 //! The steps of every run: the harness starts the cluster, injects the faults, and restarts the cluster.
 
 use super::chaos::Chaos;
+use super::damage::Injector;
 use super::{Broker, Phase, PhaseResult, Run};
 use crate::workload::{self, CLIENT_GRACE_PERIOD, Created, Session};
 use model::BrokerId;
@@ -104,7 +105,15 @@ impl Run {
         let mut clients = self.clients.clone();
         clients.extend(self.extension.clients.iter().map(|client| self.machine_of(client)));
         let Scenario { disk, net, .. } = &self.scenario;
-        let chaos = Chaos::new(&self.world, &self.recorder, &self.brokers, clients, *disk, net.link);
+        let chaos = Chaos::new(
+            &self.world,
+            &self.recorder,
+            &self.brokers,
+            clients,
+            *disk,
+            net.link,
+            Some(Injector::new(self)),
+        );
         let injector = chaos.clone();
         self.world.delay_tasks(true);
         self.recorder.arm(Arc::new(move |fault| injector.due(fault)));

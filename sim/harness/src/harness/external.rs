@@ -39,7 +39,8 @@ impl Nodes {
         let run = Run::new(world.clone(), recorder, scenario, main, Default::default());
         let application = world.node("application");
         run.recorder.name_machines();
-        let chaos = Chaos::new(world, &run.recorder, &run.brokers, vec![application.clone()], disk, link);
+        let chaos =
+            Chaos::new(world, &run.recorder, &run.brokers, vec![application.clone()], disk, link, None);
         Nodes { application, run, chaos }
     }
 

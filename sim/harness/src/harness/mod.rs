@@ -23,6 +23,7 @@ mod node_configs;
 mod phases;
 mod readback;
 mod registry;
+mod replicas;
 mod same_state;
 mod security;
 mod share_groups;
@@ -49,7 +50,6 @@ use sim_checkers::checkers::support::conditions::Conditions;
 use sim_checkers::checkers::support::round::Round;
 use sim_checkers::checkers::{Audited, Checkers, Expected, Usage, Violation};
 use sim_checkers::time::NEVER;
-use sim_runtime::disk::Snapshot;
 use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World, WorldParams};
 use sim_runtime::trace::TraceHash;
 use sim_scenario::scenario::{ClientSpec, Fault, Scenario};
@@ -117,9 +117,6 @@ async fn run_scenario(
         calm: scenario.is_calm(),
         sound: scenario.has_sound_disks(),
     });
-    if scenario.brokers.configs.get("unclean.leader.election.enable").is_some_and(|value| value == "true") {
-        checkers.allow_unclean_elections();
-    }
     *checkers.conditions() = Conditions::of(&scenario);
     checkers.conditions().user_topics.extend(extension.topics.iter().map(|topic| topic.name.clone()));
     let recorder = Recorder::new(&world, checkers, triggers, timeline);
@@ -172,8 +169,7 @@ struct Kept {
     rebalancing: Mutex<heartbeat_groups::Rebalancing>,
     /// The voters of a dynamic quorum after its last change.
     final_voters: OnceLock<Vec<i32>>,
-    /// Each node's disks at one moment of the fault phase.
-    backups: Arc<OnceLock<Vec<Vec<Snapshot>>>>,
+    damage: Arc<damage::Ledger>,
 }
 
 impl Run {

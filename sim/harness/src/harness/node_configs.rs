@@ -1,5 +1,6 @@
 //! Turns a scenario into the inputs of each node's process.
 
+use super::damage::SCRUB_INTERVAL;
 use super::{BrokerSpec, Format};
 use model::Uuid;
 use model::config::{Entry, Scope, table};
@@ -49,6 +50,9 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
     let advertised = format!("{}://{ip}:{FORWARDED_PORT}", listener_name(&configs));
     let mut set = |key: &str, value: &str| configs.insert(key.into(), value.into());
     set("tidemark.shards", &params.shards.to_string());
+    if scenario.has_damage() {
+        set(SCRUB_INTERVAL.0, SCRUB_INTERVAL.1);
+    }
     let is_dynamic = scenario.has_dynamic_quorum();
     if nodes.len() > 1 {
         set("controller.listener.names", "CONTROLLER");

@@ -33,8 +33,6 @@ pub(super) enum Phase {
     Shutdown,
     /// The cluster starts again, serves a client in a degraded state, and stops.
     Degraded,
-    /// The cluster starts once more, and the harness damages its files.
-    Damage,
 }
 
 const PHASES: &[Phase] = &[
@@ -56,7 +54,6 @@ const PHASES: &[Phase] = &[
     Phase::BeforeShutdown,
     Phase::Shutdown,
     Phase::Degraded,
-    Phase::Damage,
 ];
 
 /// The phases that a scenario does not omit.
@@ -81,6 +78,7 @@ pub(super) fn of(scenario: &Scenario) -> Vec<Phase> {
 const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(cluster::hook(run, phase)),
     |run, phase| Box::pin(extremes::hook(run, phase)),
+    |run, phase| Box::pin(damage::hook(run, phase)),
     |run, phase| Box::pin(readback::hook(run, phase)),
     |run, phase| Box::pin(voters::hook(run, phase)),
     |run, phase| Box::pin(lost_link::hook(run, phase)),
@@ -95,6 +93,7 @@ const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(share_groups::hook(run, phase)),
     // Its commit must be the last request before the power loss.
     |run, phase| Box::pin(transactions::hook(run, phase)),
+    |run, phase| Box::pin(replicas::hook(run, phase)),
     |run, phase| Box::pin(copied_cluster::hook(run, phase)),
     |run, phase| Box::pin(tiering::hook(run, phase)),
     |run, phase| Box::pin(audit::hook(run, phase)),
@@ -103,7 +102,6 @@ const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(same_state::hook(run, phase)),
     |run, phase| Box::pin(groups::hook(run, phase)),
     |run, phase| Box::pin(degraded::hook(run, phase)),
-    |run, phase| Box::pin(damage::hook(run, phase)),
     |run, phase| Box::pin(extension::hook(run, phase)),
 ];
 

@@ -12,7 +12,7 @@ use sim_checkers::checkers::tiers::remote_work::State;
 use sim_checkers::oracle::data_dir;
 use sim_runtime::bucket::{BucketBehaviour, BucketControl, BucketParams};
 use sim_runtime::random::Stream;
-use sim_scenario::scenario::settings::{Damage, Degraded};
+use sim_scenario::scenario::settings::Degraded;
 use sim_scenario::scenario::tiering::BUCKET;
 
 const FAULT: &str = "bucket";
@@ -44,8 +44,8 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
             }
             run.as_client("tier-reader", tiers::read_all_starts).await;
         }
-        // The later phases need the topics.
-        Phase::BeforeShutdown if (settings.damage, settings.degraded) == (Damage::None, Degraded::None) => {
+        // The degraded phase needs the topics.
+        Phase::BeforeShutdown if settings.degraded == Degraded::None => {
             run.disturb_bucket(LAST_FAULTS);
             run.as_client("tier-admin", tiers::release_all).await;
             run.wait_for_tiers().await?;

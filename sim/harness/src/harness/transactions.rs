@@ -4,6 +4,8 @@
 use super::{Phase, PhaseFailed, PhaseResult, Round, Run};
 use crate::workload::{Client, ClientContext, transactions};
 use records::batch::{self, CRC_COVERS_FROM};
+use sim_checkers::checkers::records::Observed;
+use sim_checkers::checkers::transactions::STATE_TOPIC;
 use sim_checkers::oracle::data_dir::Files;
 use sim_scenario::scenario::Transactions;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +50,11 @@ impl Run {
         self.world.note(format!("setting the producer epochs to {first_epoch}"));
         for broker in &self.brokers {
             broker.change_files(|files| with_epoch(files, first_epoch));
+            for (path, batches) in broker.all_files().flatten().filter(|(path, _)| is_state(path)) {
+                let index = path[STATE_TOPIC.len() + 1..].split('/').next().and_then(|it| it.parse().ok());
+                let tp = (STATE_TOPIC.to_owned(), index.expect("a directory ends with its partition"));
+                self.recorder.records(Observed::Rewritten(tp, batches));
+            }
         }
         self.start_brokers();
         self.read_records(Round::Setup).await
@@ -74,13 +81,16 @@ impl Run {
     }
 }
 
+fn is_state(path: &str) -> bool {
+    path.starts_with(STATE_TOPIC) && path.ends_with(".log")
+}
+
 /// The files of a data directory in which every record of `__transaction_state` has this producer epoch.
 fn with_epoch(mut files: Files, epoch: i16) -> Files {
     // The segment list has the checksums of the original batches.
     files.retain(|path, _| {
         !(path.starts_with("__transaction_state-") && path.ends_with("/segment-list.deleted"))
     });
-    let is_state = |path: &str| path.starts_with("__transaction_state-") && path.ends_with(".log");
     for (_, segment) in files.iter_mut().filter(|(path, _)| is_state(path)) {
         let mut rewritten = Vec::new();
         for batch in batch::split(segment.clone()) {

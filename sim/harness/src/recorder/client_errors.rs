@@ -1,4 +1,5 @@
-//! Finds the error codes in all responses to clients, whatever a client then does with them.
+//! Passes the responses to clients to the checkers, whatever a client then does with them: all error codes,
+//! and everything about records.
 
 use super::{Inner, Recorder};
 use crate::wire::fields::{self, Scalar};
@@ -9,6 +10,7 @@ use model::{BrokerId, TopicId};
 use protocol::{ApiKey, ErrorCode, RequestHeader};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::audits::error_causes::{ErrorResponse, RequestFields, Topic};
+use sim_checkers::checkers::records::{Exchange, Request};
 use sim_checkers::checkers::{Audited, Seen};
 use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::runtime::{NodeHandle, NodeId};
@@ -22,7 +24,7 @@ pub(super) struct ClientErrors {
     frames: Frames,
     next_frame: u64,
     /// The requests without a response, by connection and frame number, each with its time.
-    pending: BTreeMap<(u64, u64), (Instant, RequestFields)>,
+    pending: BTreeMap<(u64, u64), (Instant, RequestFields, Option<Request>)>,
 }
 
 impl Recorder {
@@ -58,12 +60,22 @@ impl Inner {
         for frame in frames.written(connection, side, data, *next_frame) {
             match frame {
                 Frame::Request(frame) => {
-                    pending.extend(request_fields(frame).map(|it| ((connection, *next_frame), (now, it))))
+                    let request = RequestHeader::decode(frame.clone()).ok().and_then(|(header, body)| {
+                        Request::decode(ApiKey::from_key(header.api_key)?, header.api_version, body)
+                    });
+                    request.iter().for_each(|it| self.checkers.observe(now, &Seen::Sent(it)));
+                    pending.extend(
+                        request_fields(frame).map(|it| ((connection, *next_frame), (now, it, request))),
+                    )
                 }
                 Frame::Response(frame, sent) => {
                     if let Some(sent) = sent
-                        && let Some((began, request)) = pending.remove(&(connection, sent.number))
+                        && let Some((began, request, of_records)) = pending.remove(&(connection, sent.number))
                     {
+                        if let Some(request) = &of_records {
+                            let exchange = Exchange { client, broker, began, request, frame: &frame };
+                            self.checkers.observe(now, &Seen::Answered(&exchange));
+                        }
                         let (errors, throttle_ms) = errors(broker, &request, sent.version, frame);
                         let run = self.checkers.conditions();
                         // The auditor of quotas expects its own throttle times.

@@ -18,6 +18,11 @@ impl Recorder {
         inner.chaos_began = now;
     }
 
+    /// Whether the fault phase is running.
+    pub(crate) fn is_armed(&self) -> bool {
+        self.lock().inject.is_some()
+    }
+
     /// Stops triggering faults.
     pub fn disarm(&self) {
         self.lock().inject = None;
@@ -51,13 +56,6 @@ impl Recorder {
     pub(crate) fn faults(&self, change: impl FnOnce(&mut Faults, Instant)) {
         let now = self.world.now();
         change(&mut self.lock().checkers.conditions().faults, now);
-    }
-
-    /// Stops the checks that do not apply to the damage phase.
-    pub(crate) fn begin_damage_phase(&self) {
-        let mut inner = self.lock();
-        inner.checkers.begin_damage_phase();
-        inner.inspectors.clear();
     }
 
     /// Stops the checks that do not apply to the degraded phase.

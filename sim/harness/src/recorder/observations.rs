@@ -3,6 +3,7 @@
 use super::Recorder;
 use model::{BrokerId, Instant};
 use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::records::{self, Records};
 use sim_checkers::checkers::transactions::Observed;
 use sim_checkers::checkers::{Attempt, Audited, Finding, InconsistentFile, Probed, Seen, Usage, registry};
 use sim_checkers::oracle::data_dir::Replay;
@@ -71,6 +72,20 @@ impl Recorder {
             }
         }
         self.audited(&Audited { client, began, what: Observation::Transactional(observed) });
+    }
+
+    /// Tells the model of the records what it cannot see.
+    pub(crate) fn records(&self, observed: records::Observed) {
+        self.audited(&Audited {
+            client: "harness",
+            began: self.world.now(),
+            what: Observation::Records(observed),
+        });
+    }
+
+    /// Gives access to that model.
+    pub fn with_records<T>(&self, ask: impl FnOnce(&mut Records) -> T) -> T {
+        ask(self.lock().checkers.records())
     }
 
     /// Reports a response of the schema registry to a request that began at `began`.

@@ -1,12 +1,13 @@
 //! Processes the world's trace records. A broker's event may trigger faults, or an inspection of its disk.
 
 use super::{Inner, Recorder};
-use model::{BrokerId, Instant, Offset, PartitionKey, TopicId, Uuid};
+use model::{BrokerId, Instant, Offset};
 use records::metadata::MetadataRecord;
 use runtime::Event;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::voter_files::VoterFiles;
-use sim_checkers::checkers::{Audited, Metadata, Seen, Stored};
+use sim_checkers::checkers::records::Observed;
+use sim_checkers::checkers::{Audited, Metadata, Seen};
 use sim_checkers::history::Note;
 use sim_checkers::time::whole_ms;
 use sim_runtime::trace::{ProcessEvent, Record, RecordKind};
@@ -21,8 +22,8 @@ pub struct MachineInspector {
     pub metadata: Arc<dyn Fn() -> Metadata + Send + Sync>,
     /// Reads the metadata records at a range of offsets from its disk.
     pub metadata_records: ReadRecords,
-    /// Reads a partition's batches from its disk, and its wall clock in milliseconds.
-    pub log: Arc<dyn Fn(PartitionKey) -> (Vec<Stored>, i64) + Send + Sync>,
+    /// Returns the latest time that its wall clock has shown, in milliseconds.
+    pub wall_ms: Arc<dyn Fn() -> i64 + Send + Sync>,
     /// Reads the voters of a dynamic quorum from its disk.
     pub(crate) voter_files: Arc<dyn Fn() -> VoterFiles + Send + Sync>,
 }
@@ -42,14 +43,17 @@ impl Recorder {
     }
 
     pub(super) fn record(&self, record: &Record) {
+        if let RecordKind::Event(Event::Trimmed { .. }) = record.what {
+            let inspector = self.lock().inspectors.get(&record.node).cloned();
+            inspector.into_iter().for_each(|it| self.records(Observed::WallClock((it.wall_ms)())));
+        }
         let mut inner = self.lock();
         let due = inner.record(record);
         // A copy of the cluster commits its own metadata.
         if !inner.brokers.contains_key(&record.node) {
             return;
         }
-        let needs_inspection =
-            matches!(record.what, RecordKind::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
+        let needs_inspection = matches!(record.what, RecordKind::Event(Event::SnapshotTaken { .. }));
         let committed = inner.newly_committed(&record.what);
         let concerns_voters = inner.concerns_voters(&record.what);
         if due.is_empty() && !needs_inspection && committed.is_none() && !concerns_voters {
@@ -68,18 +72,8 @@ impl Recorder {
         if concerns_voters && let Some((broker, inspector)) = &inspector {
             self.read_voter_files(*broker, inspector);
         }
-        match (&record.what, inspector) {
-            (RecordKind::Event(Event::SnapshotTaken { .. }), Some((broker, inspector))) => {
-                self.observe(&Seen::Snapshotted { broker, metadata: &(inspector.metadata)() });
-            }
-            (RecordKind::Event(Event::Trimmed { partition, start }), Some((broker, inspector)))
-                if partition.topic != TopicId(Uuid::METADATA_TOPIC) =>
-            {
-                let (stored, now_ms) = (inspector.log)(*partition);
-                let (partition, start, stored) = (*partition, *start, &stored[..]);
-                self.observe(&Seen::Trimmed { broker, partition, start, stored, now_ms });
-            }
-            _ => {}
+        if needs_inspection && let Some((broker, inspector)) = inspector {
+            self.observe(&Seen::Snapshotted { broker, metadata: &(inspector.metadata)() });
         }
         for fault in due {
             if let Some(inject) = &inject {

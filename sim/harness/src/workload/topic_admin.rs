@@ -155,19 +155,9 @@ pub(super) fn initial_configs(spec: &TopicSpec) -> Vec<(String, String)> {
 
 /// Creates a topic and records the operation.
 pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) -> Created {
-    let TopicSpec { name, partitions, replicas, durable, configs, placed } = spec;
+    let TopicSpec { name, partitions, replicas, durable, placed, .. } = spec;
     let (partitions, replicas, durable) = (*partitions, *replicas, *durable);
-    let number = |name: &str| configs.get(name).and_then(|value| value.parse::<u64>().ok());
-    let op = client.invoke(Call::CreateTopic {
-        topic: name.clone(),
-        partitions,
-        durable,
-        replicas,
-        min_insync: number("min.insync.replicas").unwrap_or(1) as i16,
-        retention_bytes: number("retention.bytes"),
-        retention_ms: number("retention.ms"),
-        delete_retention_ms: number("delete.retention.ms"),
-    });
+    let op = client.invoke(Call::CreateTopic { topic: name.clone(), partitions, durable, replicas });
     let mut request = single::create_topic(name, partitions, &initial_configs(spec), CREATE_MS as i32);
     let topic = &mut request.topics[0];
     topic.replication_factor = replicas;

@@ -15,6 +15,8 @@ pub(super) struct Mount {
     is_absent: bool,
     /// Whether this is such a directory, and no disk.
     is_mount_point: bool,
+    /// How often the disk was mounted again without a power loss.
+    remounts: u32,
 }
 
 impl Mount {
@@ -70,6 +72,18 @@ impl DiskControl {
         }
     }
 
+    /// Mounts the disk again while no process runs. Without its page cache, as after a detachment, it loses
+    /// what a power loss would. With it, the disk is like a copy of the directory on another volume.
+    pub fn remount(&self, keeps_page_cache: bool) {
+        let mut state = self.world.shared.lock();
+        assert!(!state.machine(self.id.node).alive, "a running process keeps its disks mounted");
+        let disk = state.disk_mut(self.id);
+        disk.mount.remounts += 1;
+        if !keeps_page_cache {
+            disk.tree.crash(&mut disk.crashes);
+        }
+    }
+
     /// Whether the disk is absent.
     pub fn is_absent(&self) -> bool {
         self.world.shared.lock().disk(self.id).mount.is_absent
@@ -83,6 +97,16 @@ impl DiskControl {
 }
 
 impl SimDisk {
+    /// Changes whenever the page cache may have been lost.
+    pub(crate) fn boot_id(&self) -> String {
+        let state = self.process.shared.lock();
+        let machine = state.machine(self.id.node);
+        match state.disk(self.id).mount.remounts {
+            0 => format!("{}-{}", machine.name, machine.power_cuts),
+            remounts => format!("{}-{}-{remounts}", machine.name, machine.power_cuts),
+        }
+    }
+
     /// The machine's first disk.
     pub(crate) fn first(process: Process) -> SimDisk {
         let id = process.shared.lock().disk_or_mount_point(DiskId { node: process.node, index: 0 });

@@ -112,10 +112,8 @@ impl Runtime for SimRuntime {
         state.machine(self.inner.process.node).clock.wall_ms(state.queue.now())
     }
 
-    fn boot(&self, _: &SimDisk) -> Option<String> {
-        let state = self.inner.process.shared.lock();
-        let machine = state.machine(self.inner.process.node);
-        Some(format!("{}-{}", machine.name, machine.power_cuts))
+    fn boot(&self, disk: &SimDisk) -> Option<String> {
+        Some(disk.boot_id())
     }
 
     fn sleep_until(&self, deadline: Instant) -> impl Future<Output = ()> + Send {

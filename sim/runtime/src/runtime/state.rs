@@ -93,7 +93,7 @@ impl State {
     pub(crate) fn record(&mut self, node: NodeId, what: RecordKind) {
         let incarnation = if node == NodeId::WORLD { 0 } else { self.machine(node).incarnation };
         let record = Record { at_nanos: self.queue.now(), node, incarnation, what };
-        if !matches!(record.what, RecordKind::Event(Event::ReplayChecked(_))) {
+        if !matches!(record.what, RecordKind::Event(Event::ReplayChecked(_) | Event::Appending { .. })) {
             self.hasher.add(&record);
         }
         if !matches!(record.what, RecordKind::Event(Event::Answered(_))) {

@@ -4,6 +4,7 @@
 //! leaving anything half done.
 
 use super::DiskChoice;
+use super::damage::Damage;
 use super::partition::Partition;
 use serde::{Deserialize, Serialize};
 use sim_runtime::bucket::BucketBehaviour;
@@ -187,6 +188,26 @@ pub enum Action {
         /// Downtime, in milliseconds.
         down_ms: u64,
     },
+    /// Changes a file, once every committed record would keep an intact copy.
+    Damage {
+        /// The file and its change.
+        damage: Damage,
+        /// Downtime, in milliseconds, during which the file changes. With 0 the process keeps running.
+        down_ms: u64,
+    },
+    /// Replaces the node's disks with a copy from some seconds earlier, once the other nodes have its
+    /// records.
+    RollBack {
+        /// Downtime, in milliseconds.
+        down_ms: u64,
+    },
+    /// Kills the process, mounts a disk again, and restarts the process later.
+    Remount {
+        /// True for a directory that is copied to another volume, and false for a volume that was detached.
+        keeps_page_cache: bool,
+        /// Downtime, in milliseconds.
+        down_ms: u64,
+    },
     /// Requests a clean shutdown and restarts the process later.
     Stop {
         /// Downtime after the process exits, in milliseconds.
@@ -255,6 +276,9 @@ impl Action {
             Action::Kill { down_ms }
             | Action::PowerLoss { down_ms }
             | Action::Wipe { down_ms }
+            | Action::Damage { down_ms, .. }
+            | Action::RollBack { down_ms }
+            | Action::Remount { down_ms, .. }
             | Action::Stop { down_ms } => down_ms,
             Action::Pause { for_ms }
             | Action::Clock { for_ms, .. }

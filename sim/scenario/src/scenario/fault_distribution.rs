@@ -1,6 +1,7 @@
 //! Samples a scenario's faults: their kinds, counts, triggers and targets.
 
 use super::DiskChoice;
+use super::damage::{Change, Damage, DamagedFile, Extent};
 use super::distribution::{PERCENT, Range, range};
 use super::fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
 use super::limits::FAULTS_MAX;
@@ -97,6 +98,18 @@ enum ActionDistribution {
     PowerLoss { down_ms: Range },
     /// Cuts the power, replaces the disk with an empty one, and restarts the node with the same ID.
     Wipe { down_ms: Range },
+    /// Makes one of `changes` to one of `files`. A third of these faults leave the process running.
+    Damage {
+        changes: Vec<Change>,
+        files: Vec<DamagedFile>,
+        #[serde(default)]
+        extents: Vec<Extent>,
+        down_ms: Range,
+    },
+    /// Replaces the node's disks with a copy from some seconds earlier.
+    RollBack { down_ms: Range },
+    /// Kills the process and mounts a disk again, in half of the faults without its page cache.
+    Remount { down_ms: Range },
     /// Shuts the process down cleanly and restarts it after `down_ms`.
     Stop { down_ms: Range },
     /// Pauses the process, as by SIGSTOP.
@@ -353,25 +366,23 @@ impl ActionDistribution {
             Self::Kill { down_ms } => Action::Kill { down_ms: log(down_ms) },
             Self::PowerLoss { down_ms } => Action::PowerLoss { down_ms: log(down_ms) },
             Self::Wipe { down_ms } => Action::Wipe { down_ms: log(down_ms) },
+            Self::Damage { changes, files, extents, down_ms } => {
+                let down_ms = log(down_ms) * stream.below(3).min(1);
+                let change = stream.pick(changes).copied().unwrap_or(Change::FlipBit);
+                let file = stream.pick(files).copied().unwrap_or(DamagedFile::ClosedSegment);
+                let extent = stream.pick(extents).copied().unwrap_or_default();
+                Action::Damage { damage: Damage { change, file, extent }, down_ms }
+            }
+            Self::RollBack { down_ms } => Action::RollBack { down_ms: log(down_ms) },
+            Self::Remount { down_ms } => {
+                Action::Remount { down_ms: log(down_ms), keeps_page_cache: stream.below(2) == 0 }
+            }
             Self::Stop { down_ms } => Action::Stop { down_ms: log(down_ms) },
             Self::Pause { for_ms } => Action::Pause { for_ms: log(for_ms) },
             Self::JumpAhead { ms, for_ms } => clock(ClockFault::Jump(log(ms) as i64), log(for_ms)),
             Self::JumpBack { ms, for_ms } => clock(ClockFault::Jump(-(log(ms) as i64)), log(for_ms)),
             Self::RunFast { ppm, for_ms } => clock(ClockFault::Drift(log(ppm) as i32), log(for_ms)),
             Self::RunSlow { ppm, for_ms } => clock(ClockFault::Drift(-(log(ppm) as i32)), log(for_ms)),
-            Self::SyncErrors { ppm, for_ms } => disk(DiskFault::SyncErrors(log(ppm) as u32), log(for_ms)),
-            Self::WriteErrors { ppm, for_ms } => disk(DiskFault::WriteErrors(log(ppm) as u32), log(for_ms)),
-            Self::ReadErrors { ppm, for_ms } => disk(DiskFault::ReadErrors(log(ppm) as u32), log(for_ms)),
-            Self::Full { left_bytes, for_ms } => disk(DiskFault::Full(log(left_bytes)), log(for_ms)),
-            Self::Slow { times, for_ms } => disk(DiskFault::Slow(log(times) as u32), log(for_ms)),
-            Self::HungSync { for_ms } => disk(DiskFault::HungSync, log(for_ms)),
-            Self::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
-            Self::FailedDisk { for_ms } => disk(DiskFault::Failed, log(for_ms)),
-            Self::HungDisk { for_ms } => disk(DiskFault::Hung, log(for_ms)),
-            Self::AbsentDisk { for_ms } => disk(DiskFault::Absent, log(for_ms)),
-            Self::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
-            Self::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
-            Self::CorruptJournal { for_ms } => disk(DiskFault::CorruptJournal, log(for_ms)),
             Self::Fail { op, path_contains, for_ms } => {
                 let next = NextFailure { op: *op, path_contains: path_contains.clone() };
                 Action::Fail { next, for_ms: log(for_ms) }
@@ -415,6 +426,27 @@ impl ActionDistribution {
                 let shapes = Shapes { shapes, listeners, one_way_percent, around_controller };
                 Action::Partition { partition: shapes.sample(stream, targets.brokers, broker), for_ms }
             }
+            _ => self.sample_disk_fault(stream),
+        }
+    }
+
+    fn sample_disk_fault(&self, stream: &mut Stream) -> Action {
+        let mut log = |range: &Range| range.sample_log(stream);
+        match self {
+            Self::SyncErrors { ppm, for_ms } => disk(DiskFault::SyncErrors(log(ppm) as u32), log(for_ms)),
+            Self::WriteErrors { ppm, for_ms } => disk(DiskFault::WriteErrors(log(ppm) as u32), log(for_ms)),
+            Self::ReadErrors { ppm, for_ms } => disk(DiskFault::ReadErrors(log(ppm) as u32), log(for_ms)),
+            Self::Full { left_bytes, for_ms } => disk(DiskFault::Full(log(left_bytes)), log(for_ms)),
+            Self::Slow { times, for_ms } => disk(DiskFault::Slow(log(times) as u32), log(for_ms)),
+            Self::HungSync { for_ms } => disk(DiskFault::HungSync, log(for_ms)),
+            Self::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
+            Self::FailedDisk { for_ms } => disk(DiskFault::Failed, log(for_ms)),
+            Self::HungDisk { for_ms } => disk(DiskFault::Hung, log(for_ms)),
+            Self::AbsentDisk { for_ms } => disk(DiskFault::Absent, log(for_ms)),
+            Self::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
+            Self::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
+            Self::CorruptJournal { for_ms } => disk(DiskFault::CorruptJournal, log(for_ms)),
+            _ => unreachable!("`sample` has an arm for every other fault"),
         }
     }
 }

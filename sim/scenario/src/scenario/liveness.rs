@@ -211,7 +211,10 @@ impl LivenessDistribution {
     /// latency, or if a disk corrupts data, because a healthy broker may then need a faulty one's copy to
     /// start.
     pub(super) fn sample(&self, stream: &mut Stream, scenario: &Scenario) -> Option<LivenessPhase> {
-        let corrupts = |fault: &Fault| matches!(fault.action, Action::Disk { fault, .. } if fault.corrupts());
+        let corrupts = |fault: &Fault| match fault.action {
+            Action::Disk { fault, .. } => fault.corrupts(),
+            _ => matches!(fault.action, Action::Damage { .. } | Action::RollBack { .. }),
+        };
         if !stream.chance(self.enabled_percent * PERCENT)
             || scenario.has_probes()
             || scenario.faults.iter().any(corrupts)

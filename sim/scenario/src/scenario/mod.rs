@@ -10,6 +10,7 @@
 
 pub mod administrators;
 mod audits;
+pub mod damage;
 pub mod distribution;
 pub mod dynamic_quorum;
 mod environment;
@@ -143,6 +144,7 @@ impl Scenario {
             Action::Kill { .. }
             | Action::PowerLoss { .. }
             | Action::Wipe { .. }
+            | Action::Remount { .. }
             | Action::Stop { .. }
             | Action::Bucket { .. }
             | Action::Clock { fault: ClockFault::Jump(_), .. } => true,
@@ -154,9 +156,12 @@ impl Scenario {
                     && !self.has_dynamic_quorum()
                     && matches!(disk, DiskFault::HungSync | DiskFault::HungWrite)
             }
-            Action::Pause { .. } | Action::Clock { .. } | Action::Fail { .. } | Action::Partition { .. } => {
-                false
-            }
+            Action::Pause { .. }
+            | Action::Clock { .. }
+            | Action::Fail { .. }
+            | Action::Partition { .. }
+            | Action::Damage { .. }
+            | Action::RollBack { .. } => false,
         })
     }
 
@@ -168,7 +173,7 @@ impl Scenario {
         healthy
             && self.faults.iter().all(|fault| match fault.action {
                 Action::Disk { fault: disk, .. } => !disk.corrupts() && !disk.fails(),
-                Action::Fail { .. } => false,
+                Action::Fail { .. } | Action::Damage { .. } | Action::RollBack { .. } => false,
                 _ => true,
             })
     }

@@ -59,46 +59,6 @@ pub enum Degraded {
     BelowMinIsr,
 }
 
-/// What the damage phase does to a file or a node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Damage {
-    /// The run has no damage phase.
-    #[default]
-    None,
-    FlipBit,
-    ZeroEnd,
-    Shorten,
-    /// Half of the closed segments lose their indexes and their producer snapshot too.
-    Delete,
-    /// The reads of one sector fail.
-    BadSector,
-    /// A file returns as it was in the fault phase, even if the broker has removed it since.
-    Restore,
-    /// A node's whole disk returns to an earlier copy.
-    RollBack,
-}
-
-/// The kind of file that the damage phase damages.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DamagedFile {
-    #[default]
-    ClosedSegment,
-    ActiveSegment,
-    /// An offset index or a time index.
-    Index,
-    TransactionIndex,
-    ProducerSnapshot,
-    LeaderEpochs,
-    PartitionMetadata,
-    SegmentList,
-    /// A checkpoint or marker file of the log directory.
-    Checkpoint,
-    /// Any file in the directory of the metadata log.
-    MetadataLog,
-}
-
 /// The `settings` of a scenario file. A value may be a list of choices, or `[low, high]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "Table")]
@@ -186,17 +146,6 @@ pub struct RunSettings {
     pub omit_clean_restart: bool,
     /// The state of the degraded phase. Full disks need `disk_mib`.
     pub degraded: Degraded,
-    /// What the damage phase does. It needs a partition with several replicas.
-    pub damage: Damage,
-    /// The kind of file that it damages.
-    pub damaged_file: DamagedFile,
-    /// Whether it also damages the partition's other replicas, each at other offsets.
-    pub damage_all_replicas: bool,
-    /// Whether it instead damages one batch of a closed segment on every replica, so that the operator has to
-    /// salvage the log.
-    pub damage_all_copies: bool,
-    /// Whether the operator discards the only damaged replica, or the compacted logs of a rolled-back node.
-    pub discard_after_damage: bool,
 }
 
 pub(super) fn check_range(name: &str, number: u64, range: RangeInclusive<u64>) -> Result<(), String> {

@@ -268,7 +268,7 @@ fn stops_progress(action: &Action) -> bool {
         Action::Disk { fault, .. } => {
             matches!(fault, DiskFault::HungSync | DiskFault::HungWrite | DiskFault::Hung | DiskFault::Full(_))
         }
-        Action::Clock { .. } | Action::Fail { .. } | Action::Bucket { .. } => false,
+        Action::Clock { .. } | Action::Fail { .. } | Action::Bucket { .. } | Action::Damage { .. } => false,
         _ => true,
     }
 }
@@ -277,7 +277,11 @@ fn stops_progress(action: &Action) -> bool {
 pub(super) fn downtime_ms(action: &Action) -> Option<u64> {
     matches!(
         action,
-        Action::Kill { .. } | Action::PowerLoss { .. } | Action::Wipe { .. } | Action::Stop { .. }
+        Action::Kill { .. }
+            | Action::PowerLoss { .. }
+            | Action::Wipe { .. }
+            | Action::Stop { .. }
+            | Action::Remount { .. }
     )
     .then(|| duration_ms(action))
 }

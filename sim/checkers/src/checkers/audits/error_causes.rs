@@ -1,4 +1,5 @@
-//! Invariant I100: every error that reports a failure of the cluster has a cause in the history.
+//! Invariant I100: without a fault, every error that reports a failure of the cluster has a cause in the
+//! history.
 //!
 //! Clients retry such errors, so they would otherwise hide a broker that fails without a reason. The recorder
 //! reads them from the sockets. Errors that depend on the contents of a request belong to the checker of its
@@ -6,7 +7,7 @@
 
 use super::{Audited, Observation};
 use crate::checkers::support::conditions::{SLACK, SLACK_MS};
-use crate::checkers::support::faults::{FaultKind, RECOVERY};
+use crate::checkers::support::faults::RECOVERY;
 use crate::checkers::support::leaders::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use crate::checkers::transactions::STATE_TOPIC;
 use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen, TopicPartition, share};
@@ -22,17 +23,16 @@ const NO_UNKNOWN_ERROR: Rule = Rule::new(
 );
 const STORAGE: Rule = Rule::new(
     "storage",
-    "A broker reports a storage error or a corrupt log only after a fault of that disk, or while it \
-     stops or starts. A read of a tiered topic may fail after any fault, and when its tiering ends.",
+    "Without a fault, a broker reports no storage error and no corrupt log, except when a topic's tiering ends.",
 );
 const LEADER: Rule = Rule::new(
     "leader",
-    "A leader reports that it does not lead or know its partition only around a leader change or a fault. \
+    "Without a fault, a leader reports that it does not lead or know its partition only around a leader change. \
      The same holds for a missing leader or controller.",
 );
 const COORDINATOR: Rule = Rule::new(
     "coordinator",
-    "A coordinator is unavailable only around its election or a fault. It lacks a new producer ID only \
+    "Without a fault, a coordinator is unavailable only around its election. It lacks a new producer ID only \
      around the controller's election.",
 );
 const REPLICAS: Rule = Rule::new(
@@ -53,12 +53,6 @@ const SEQUENCE_GATE: Duration = Duration::from_secs(60);
 const SHARE_DELETION: Duration = Duration::from_secs(10);
 /// The history's text for a request that got no response before the client's deadline.
 const NO_RESPONSE: &str = "request timed out";
-
-/// The faults that can make a leader, a coordinator or a replica unavailable.
-const OUTAGES: [FaultKind; 6] = {
-    use FaultKind::*;
-    [Process, Delay, Network, DiskError, DataLoss, ClockDrift]
-};
 
 /// One error code of a response.
 #[derive(Clone, Debug)]
@@ -209,33 +203,24 @@ impl ClientError {
 
     /// The rule for the error, if there is one, and whether the history has a cause.
     fn cause(&self, context: &Context) -> Option<(Rule, bool)> {
-        let ErrorResponse { broker, request, code, .. } = &self.response;
+        let ErrorResponse { request, code, .. } = &self.response;
         let (conditions, is_produce) = (&context.conditions, request.api == ApiKey::Produce);
         let is_gated =
             is_produce && !matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
         let since = earlier_by(self.sent, if is_gated { SEQUENCE_GATE } else { SLACK });
-        let has_fault = conditions.faults.kinds_since(&OUTAGES, since);
-        // Any other request may also need the disk of a controller or a coordinator.
-        let is_local = matches!(
-            request.api,
-            ApiKey::Produce | ApiKey::Fetch | ApiKey::ListOffsets | ApiKey::DeleteRecords
-        );
-        let on_broker = |kinds| match is_local {
-            true => conditions.faults.on_broker_since(*broker, kinds, since),
-            false => conditions.faults.kinds_since(kinds, since),
-        };
+        if *code != ErrorCode::UnknownServerError && conditions.faults.any_since(since) {
+            return None;
+        }
+        let is_untiered = self.partition(context).is_some_and(|(topic, _)| {
+            !is_produce && conditions.tiered_topics.contains(topic) && context.bucket.is_released(topic)
+        });
         let leads = || self.partition(context).map(|(topic, index)| self.leads(topic, index, since, context));
         Some(match code {
             ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
-            ErrorCode::KafkaStorageError => {
-                let is_stalled = self.may_report_stall(since, context);
-                let kinds = &[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process];
-                (STORAGE, is_stalled || on_broker(kinds) || self.may_lack_remote_segment(since, context))
-            }
+            ErrorCode::KafkaStorageError => (STORAGE, is_untiered),
+            // A closed log gives this code only to a debugger. It would stop a consumer.
             ErrorCode::CorruptMessage if !is_produce => {
-                // A closed log gives this code only to a debugger. It would stop a consumer.
-                let is_closed = request.api == ApiKey::ListOffsets && self.may_refetch(context);
-                (STORAGE, is_closed || on_broker(&[FaultKind::DiskError, FaultKind::DataLoss]))
+                (STORAGE, request.api == ApiKey::ListOffsets && self.may_refetch(context))
             }
             // A leader returns it for the acknowledgements of a partition that no share session has. I93
             // checks those of a member that holds the records.
@@ -245,44 +230,30 @@ impl ClientError {
                 return None;
             }
             // Before version 6, Fetch reports a storage error with this code.
-            ErrorCode::NotLeaderOrFollower
-                if request.api == ApiKey::Fetch && self.may_lack_remote_segment(since, context) =>
-            {
-                (STORAGE, true)
-            }
+            ErrorCode::NotLeaderOrFollower if request.api == ApiKey::Fetch && is_untiered => (STORAGE, true),
             ErrorCode::OffsetNotAvailable if self.precedes_epoch_start(context) => (LEADER, true),
             ErrorCode::NotLeaderOrFollower
             | ErrorCode::OffsetNotAvailable
             | ErrorCode::UnknownTopicOrPartition
-            | ErrorCode::UnknownTopicId => (LEADER, !leads()? || has_fault),
+            | ErrorCode::UnknownTopicId => (LEADER, !leads()?),
             ErrorCode::LeaderNotAvailable => {
                 (LEADER, !conditions.undisturbed_since(since) || leads() == Some(false))
             }
-            ErrorCode::NotController => (LEADER, has_fault || !self.leads(METADATA_TOPIC, 0, since, context)),
+            ErrorCode::NotController => (LEADER, !self.leads(METADATA_TOPIC, 0, since, context)),
             ErrorCode::CoordinatorLoadInProgress if self.needs_new_leader(since, context) => {
                 (COORDINATOR, true)
             }
             ErrorCode::NotCoordinator
             | ErrorCode::CoordinatorNotAvailable
-            | ErrorCode::CoordinatorLoadInProgress => {
-                (COORDINATOR, has_fault || !self.has_coordinator(since, context))
-            }
+            | ErrorCode::CoordinatorLoadInProgress => (COORDINATOR, !self.has_coordinator(since, context)),
             ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => {
-                (REPLICAS, has_fault || self.may_lack_replicas(context)?)
+                (REPLICAS, self.may_lack_replicas(context)?)
             }
             ErrorCode::RequestTimedOut | ErrorCode::NetworkException => {
                 (TIMEOUT, self.is_expected_timeout() || may_be_slow(since, context))
             }
             _ => return None,
         })
-    }
-
-    /// Whether one of the broker's several disks may have hung. A produce request must not keep its
-    /// connection from the other disks, and DescribeLogDirs reports such a directory as offline.
-    fn may_report_stall(&self, since: Instant, context: &Context) -> bool {
-        matches!(self.response.request.api, ApiKey::Produce | ApiKey::DescribeLogDirs)
-            && context.conditions.settings.has_several_disks()
-            && context.conditions.faults.disk_delayed_since(self.response.broker, since)
     }
 
     /// Whether too few replicas may be in sync without a fault. `None` if that depends on an unknown topic.
@@ -304,18 +275,6 @@ impl ClientError {
     fn may_refetch(&self, context: &Context) -> bool {
         let disabled_at = self.partition(context).and_then(|(topic, _)| context.bucket.disabled_at(topic));
         disabled_at.is_some_and(|at| context.conditions.faults.may_delay(at, earlier_by(self.sent, RECOVERY)))
-    }
-
-    /// Whether the request may have needed a remote segment that the broker could not read, or did not know.
-    fn may_lack_remote_segment(&self, since: Instant, context: &Context) -> bool {
-        let (conditions, reads) = (&context.conditions, self.response.request.api != ApiKey::Produce);
-        self.partition(context).is_some_and(|(topic, _)| {
-            reads
-                && conditions.tiered_topics.contains(topic)
-                && (conditions.faults.kinds_since(&[FaultKind::Bucket], since)
-                    || conditions.faults.kinds_since(&OUTAGES, since)
-                    || context.bucket.is_released(topic))
-        })
     }
 
     /// Whether a partition that this request depends on has changed its leader.

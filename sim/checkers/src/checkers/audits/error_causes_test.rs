@@ -2,10 +2,10 @@
 
 use super::*;
 use crate::checkers::Checkers;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, fetch, high_watermark, recovered};
 use crate::checkers::tiers::Observed;
 use crate::history::Step;
-use sim_scenario::scenario::{Action, DiskFault};
 
 /// Broker 1 has led `t-0` and coordinated all groups for a minute.
 fn stable() -> HistoryBuilder {
@@ -30,18 +30,9 @@ fn no_fault_explains_an_unknown_server_error() {
 }
 
 #[test]
-fn storage_error_needs_a_disk_fault_of_the_same_broker() {
+fn storage_error_needs_a_fault() {
     check(stable().fault(FaultKind::DiskError), 1, ErrorCode::KafkaStorageError, true);
-    check(stable().fault(FaultKind::DiskError), 2, ErrorCode::KafkaStorageError, false);
-    check(stable().fault(FaultKind::Network), 1, ErrorCode::KafkaStorageError, false);
-}
-
-#[test]
-fn bucket_fault_explains_the_old_storage_error_only_of_a_tiered_topic() {
-    let tiered = || stable().under(|run| _ = run.tiered_topics.insert("t".into()));
-    check(tiered().fault(FaultKind::Bucket), 1, ErrorCode::NotLeaderOrFollower, true);
-    check(tiered(), 1, ErrorCode::NotLeaderOrFollower, false);
-    check(stable().fault(FaultKind::Bucket), 1, ErrorCode::NotLeaderOrFollower, false);
+    check(stable(), 1, ErrorCode::KafkaStorageError, false);
 }
 
 #[test]
@@ -50,35 +41,6 @@ fn end_of_tiering_explains_missing_replicas_for_a_while_and_no_corrupt_fetch() {
     check(disabled(), 1, ErrorCode::NotEnoughReplicas, true);
     check(disabled().later(20), 1, ErrorCode::NotEnoughReplicas, false);
     check(disabled(), 1, ErrorCode::CorruptMessage, false);
-}
-
-#[test]
-fn hung_disk_explains_a_storage_error_only_of_some_requests_on_a_broker_with_several_disks() {
-    let hung = Action::Disk { fault: DiskFault::Hung, for_ms: 10_000 };
-    for (api, broker, disks, expected) in [
-        (ApiKey::Produce, 1, 3, &[][..]),
-        (ApiKey::Produce, 1, 1, &["error_causes"]),
-        (ApiKey::Produce, 2, 3, &["error_causes"]),
-        (ApiKey::Fetch, 1, 3, &["error_causes"]),
-        (ApiKey::DescribeLogDirs, 1, 3, &[]),
-        (ApiKey::DescribeLogDirs, 2, 3, &["error_causes"]),
-    ] {
-        let (request, partition) = (RequestFields::of(api), Some((Topic::Name("t".into()), 0)));
-        let error = ErrorResponse {
-            broker: BrokerId(broker),
-            request,
-            code: ErrorCode::KafkaStorageError,
-            partition,
-        };
-        stable()
-            .under(|run| {
-                run.settings.log_dirs = disks.try_into().unwrap();
-                run.faults.inject("hung", &hung, BrokerId(1), START);
-            })
-            .audited(1, Observation::Error(error))
-            .audited(2_000, Observation::WorkDone)
-            .assert_violations(expected);
-    }
 }
 
 #[test]

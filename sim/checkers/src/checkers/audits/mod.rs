@@ -7,7 +7,6 @@ pub mod error_causes;
 pub mod fetch_sessions;
 pub(crate) mod fetch_waits;
 pub mod group_timeouts;
-pub mod lookups;
 pub(crate) mod offset_expiry;
 pub(crate) mod producer_ids;
 pub mod quotas;
@@ -29,8 +28,6 @@ pub struct Audited<'a> {
 /// The contents of an observation.
 #[derive(Clone, Debug)]
 pub enum Observation {
-    /// A leader responded to an offset lookup.
-    Lookup(lookups::Lookup),
     /// A fetch was sent that waits for one byte at these offsets.
     FetchSent(Vec<(PartitionKey, Offset)>),
     /// A fetch in a session got its response.
@@ -94,8 +91,8 @@ pub enum Observation {
     Registry(super::registry::Observed),
     /// The harness has corrupted the journal of a stopped broker. Before that, the log ended at `end`.
     JournalCorrupted { broker: BrokerId, partition: PartitionKey, end: Offset },
-    /// The harness has evaluated a rule of the damage phase.
-    Damage(super::Rule, Result<(), String>),
+    /// The harness tells the model of the records what it cannot see.
+    Records(super::records::Observed),
     /// The harness has evaluated a rule of the degraded phase.
     Degraded(super::Rule, Result<(), String>),
     /// The harness or an operator has observed the voters of a dynamic quorum.

@@ -1,9 +1,9 @@
-//! I1, checked from broker events: in a durable topic, a leader commits and acknowledges only records that
+//! Invariant I6: in a durable topic, a leader commits and acknowledges only records that
 //! its current incarnation has fsynced.
 //!
 //! Followers are exempt, because one that is catching up may learn the high watermark before it has fsynced
-//! that far. This checker reports immediately what `acked_durable` finds only if power is lost at the right
-//! moment. It trusts the broker's events; `acked_durable` catches a broker whose events are wrong.
+//! that far. This checker reports immediately what `records_kept` finds only if power is lost at the right
+//! moment. It trusts the broker's events; `records_kept` catches a broker whose events are wrong.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
@@ -24,12 +24,10 @@ pub struct AckedSynced {
     synced: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// The partitions that each broker leads.
     leads: BTreeSet<(BrokerId, PartitionKey)>,
-    /// Possible violations in topics whose name, and therefore durability, is not known yet.
-    pending: BTreeMap<PartitionKey, String>,
 }
 
 impl Checker for AckedSynced {
-    identify!("acked_synced", "I1", [FSYNCED]);
+    identify!("acked_synced", "I6", [FSYNCED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
@@ -68,28 +66,14 @@ impl AckedSynced {
             _ => return,
         };
         let synced = self.synced.get(&(broker, partition)).copied().unwrap_or_default();
-        let is_durable = context.durable_by_id(partition);
-        report.evaluated_if(is_durable == Some(true), FSYNCED);
-        if end > synced {
-            let text = || {
+        if context.durable_by_id(partition) == Some(true) {
+            report.evaluated(FSYNCED);
+            if end > synced {
                 let name = context.name(partition);
-                format!(
-                    "{name}: broker {broker} {what} {end}, but has fsynced only up to {synced} since \
-                     it started"
-                )
-            };
-            match is_durable {
-                Some(true) => report.violation(text()),
-                Some(false) => {}
-                None => {
-                    self.pending.entry(partition).or_insert_with(text);
-                }
+                report.violation(format!(
+                    "{name}: broker {broker} {what} {end}, but has fsynced only up to {synced} since it started"
+                ));
             }
-        }
-        if is_durable == Some(true)
-            && let Some(text) = self.pending.remove(&partition)
-        {
-            report.violation(text);
         }
     }
 }

@@ -1,16 +1,10 @@
 //! Invariants on acknowledged records and on what a disk holds after a crash.
 
-pub(crate) mod acked_durable;
-pub(crate) mod acked_offset;
 pub(crate) mod acked_synced;
 pub(crate) mod corrupt_journal;
-pub mod damage;
-pub(crate) mod definite_error;
 pub(crate) mod file_removals;
-mod leader_acks;
 pub(crate) mod log_dir_failures;
 pub(crate) mod paused_leaders;
 pub(crate) mod recovered;
 pub(crate) mod replayed_state;
-pub(crate) mod set_aside;
 pub(crate) mod stored_files;

@@ -13,8 +13,9 @@ use crate::checkers::log_dirs::{self, Observed};
 use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::placement::LostDisk;
-use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
+use crate::checkers::{Batch, Checker, Report, Rule, Seen};
 use crate::time::START;
+use bytes::Bytes;
 use model::{BrokerId, LogEnd, Offset, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,8 +39,8 @@ pub struct Replayed {
     pub end: LogEnd,
     /// The batches between them.
     pub batches: Vec<Batch>,
-    /// The batches from idempotent producers.
-    pub sequenced: Vec<Sequenced>,
+    /// The bytes of each.
+    pub contents: Vec<Bytes>,
 }
 
 /// A file that is inconsistent with the segments.

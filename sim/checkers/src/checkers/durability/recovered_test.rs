@@ -15,7 +15,7 @@ fn disk(start: i64, end: i64) -> HistoryBuilder {
             start: Offset(start),
             end: LogEnd(Offset(end)),
             batches: Vec::new(),
-            sequenced: Vec::new(),
+            contents: Vec::new(),
         },
     )]);
     HistoryBuilder::topic(true).seen(&Seen::Replayed {

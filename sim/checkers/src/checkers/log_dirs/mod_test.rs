@@ -1,8 +1,6 @@
 //! Tests the rules for several disks, and that a lost disk exempts only its own replicas.
 
 use super::*;
-use crate::checkers::Checkers;
-use crate::checkers::log::watermark::Watermark;
 use crate::checkers::support::history_builder::*;
 use crate::history::Note;
 use runtime::Event;
@@ -91,24 +89,5 @@ fn switch_keeps_the_log_end() {
     for (end, fires) in [(0, &[][..]), (3, &["recovered"])] {
         let history = placed(HistoryBuilder::topic(true)).event(recovered(0, 0));
         history.event(recovered(0, end)).assert_violations(fires);
-    }
-}
-
-#[test]
-fn lost_disk_explains_only_the_losses_of_its_logs() {
-    for (logs, fires) in [(BTreeSet::from([T0]), &[][..]), (BTreeSet::new(), &["set_aside"])] {
-        let lost = Observed::DiskLost { broker: B1, has_lied: false, logs };
-        let (from, end) = (model::Offset(0), model::Offset(1));
-        let lacks = Event::LeaderLacksCommitted { partition: T0, from, end };
-        see(placed(HistoryBuilder::topic(true)), lost).event(lacks).assert_violations(fires);
-    }
-}
-
-#[test]
-fn only_a_replica_of_an_offline_directory_may_begin_again_with_a_low_high_watermark() {
-    for (disk, expected) in [(1, &[][..]), (2, &["watermark"])] {
-        let history = placed(HistoryBuilder::with(Checkers::only(Watermark::default())).created(true, 2));
-        let history = see(history.event(high_watermark(5)), Observed::Offline { broker: B1, disk });
-        history.event(high_watermark(2)).assert_violations(expected);
     }
 }

@@ -12,6 +12,7 @@ pub(crate) mod quorum_epochs;
 pub(crate) mod snapshot_below;
 pub(crate) mod stable_leadership;
 pub(crate) mod stale_epochs;
+pub(crate) mod topic_changes;
 pub(crate) mod topic_ids;
 pub mod voter_files;
 pub mod voter_sets;

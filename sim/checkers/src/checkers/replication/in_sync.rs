@@ -15,7 +15,6 @@
 //! from earlier epochs refer to its old log.
 
 use crate::checkers::context::Context;
-use crate::checkers::support::placement::{LostDisk, LostReplicas};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
@@ -45,14 +44,10 @@ pub struct InSync {
     replicas: BTreeMap<(BrokerId, PartitionKey), ReplicaOffsets>,
     members: BTreeMap<PartitionKey, LeaderIsr>,
     written: BTreeMap<PartitionKey, ControllerIsr>,
-    /// The highest offset that any leader has committed, and its era.
-    committed: BTreeMap<PartitionKey, (Offset, u32)>,
     /// Replicas whose logs were removed or given up as corrupt.
     left: BTreeSet<(BrokerId, PartitionKey)>,
     /// Replicas that have been recreated since, and the leader epoch in which they were.
     recreated: BTreeMap<(BrokerId, PartitionKey), LeaderEpoch>,
-    /// Replicas that have lost fsynced data, because their disk ignored fsyncs or was replaced.
-    lost_synced_data: LostReplicas,
 }
 
 /// The ISR as reported by the leader of the latest epoch. Late reports from earlier leaders are ignored.
@@ -77,9 +72,6 @@ impl Checker for InSync {
     identify!("in_sync", "I13", [MEMBERS, COMMIT, PENDING_MEMBERS, TRUNCATION, RECREATED_LOG]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        if let Some(disk) = LostDisk::of(seen) {
-            self.lost_synced_data.add(disk);
-        }
         match seen {
             Seen::Note(Note::PowerLost { broker } | Note::Wiped { broker }) => {
                 self.replicas.retain(|(id, _), _| id.0 != *broker);
@@ -130,7 +122,7 @@ impl InSync {
                 }
                 let members = ids(members);
                 let mut lost_data = before.map(|before| &before.lost_data & &members).unwrap_or_default();
-                // The leader's log is authoritative; `complete_leader` checks it.
+                // The leader's log is authoritative; `records_kept` checks it.
                 lost_data.remove(&broker);
                 let (epoch, partition_epoch) = (*epoch, *partition_epoch);
                 let isr = LeaderIsr { epoch, partition_epoch, leader: broker, members, lost_data };
@@ -151,13 +143,6 @@ impl InSync {
         }
     }
 
-    /// The highest offset committed by any leader in the current era.
-    fn committed_offset(&self, partition: PartitionKey, context: &Context) -> Offset {
-        let era = context.era_by_id(partition);
-        let known = self.committed.get(&partition).filter(|(_, known_era)| Some(*known_era) == era);
-        known.map_or(Offset::ZERO, |(to, _)| *to)
-    }
-
     /// A replica's durable end offset if `durable`, otherwise its log end offset; `None` if it has reported
     /// nothing.
     fn end_offset(&self, broker: BrokerId, partition: PartitionKey, durable: bool) -> Option<Offset> {
@@ -175,7 +160,7 @@ impl InSync {
         report: &mut Report,
     ) {
         self.recreated.insert((broker, partition), epoch);
-        let bound = self.committed_offset(partition, context);
+        let bound = context.records.committed_end(partition);
         let end = self.end_offset(broker, partition, false).unwrap_or_default();
         let written = self.written.get(&partition).filter(|written| written.epoch >= epoch);
         report.evaluated_if(end < bound, RECREATED_LOG);
@@ -188,16 +173,24 @@ impl InSync {
         }
     }
 
-    /// Whether a report from `epoch` refers to the replica's current log.
-    fn refers_to_current_log(&self, broker: BrokerId, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
-        self.recreated.get(&(broker, partition)).is_none_or(|recreated_in| *recreated_in <= epoch)
+    /// Whether a report from `epoch` refers to the replica's current log, of which no fault has changed a
+    /// file.
+    fn refers_to_current_log(
+        &self,
+        replica: (BrokerId, PartitionKey),
+        epoch: LeaderEpoch,
+        context: &Context,
+    ) -> bool {
+        self.recreated.get(&replica).is_none_or(|recreated_in| *recreated_in <= epoch)
+            && !context.records.has_lost_files(replica.0, replica.1)
     }
 
     /// Checks the ISR that a leader reports.
     fn check_isr(&self, partition: PartitionKey, isr: &LeaderIsr, context: &Context, report: &mut Report) {
         let Some(durable) = context.durable_by_id(partition) else { return };
-        let bound = self.committed_offset(partition, context);
-        let is_current = |member: &&BrokerId| self.refers_to_current_log(**member, partition, isr.epoch);
+        let bound = context.records.committed_end(partition);
+        let is_current =
+            |member: &&BrokerId| self.refers_to_current_log((**member, partition), isr.epoch, context);
         for member in isr.members.difference(&isr.lost_data).filter(is_current) {
             report.evaluated(MEMBERS);
             if let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < bound) {
@@ -222,10 +215,10 @@ impl InSync {
         report: &mut Report,
     ) {
         let Some(isr) = self.members.get(&partition) else { return };
-        if !self.refers_to_current_log(broker, partition, isr.epoch) {
+        if !self.refers_to_current_log((broker, partition), isr.epoch, context) {
             return;
         }
-        let bound = self.committed_offset(partition, context);
+        let bound = context.records.committed_end(partition);
         report.evaluated_if(isr.members.contains(&broker) && !isr.lost_data.contains(&broker), TRUNCATION);
         if end < bound && isr.members.contains(&broker) && !isr.lost_data.contains(&broker) {
             report.violation(format!(
@@ -252,11 +245,10 @@ impl InSync {
         if isr.leader != broker {
             return;
         }
-        // A power loss discards the page cache, but fsynced data survives unless the disk ignored fsyncs.
+        // A power loss discards the page cache, but fsynced data survives.
         let counts = |member: &&BrokerId| {
-            self.refers_to_current_log(**member, partition, isr.epoch)
-                && (durable && !self.lost_synced_data.contains(**member, partition)
-                    || !isr.lost_data.contains(*member))
+            self.refers_to_current_log((**member, partition), isr.epoch, context)
+                && (durable || !isr.lost_data.contains(*member))
         };
         for member in isr.members.iter().filter(counts) {
             report.evaluated(COMMIT);
@@ -285,9 +277,6 @@ impl InSync {
                 if durable { "synced " } else { "" }
             ));
         }
-        let era = context.era_by_id(partition).unwrap_or_default();
-        let committed = self.committed.entry(partition).or_insert((to, era));
-        *committed = if committed.1 == era { (committed.0.max(to), era) } else { (to, era) };
     }
 }
 

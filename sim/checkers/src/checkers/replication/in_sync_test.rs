@@ -2,6 +2,7 @@
 
 use super::InSync;
 use crate::checkers::Checkers;
+use crate::checkers::records::builder::{Fixture, Write};
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, in_sync};
 use crate::history::Note;
 use model::{BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch};
@@ -9,7 +10,11 @@ use runtime::Event;
 
 /// Brokers 1 and 2 are in sync, with logs that end at 5 and at `log`, synced up to 5 and up to `synced`.
 fn fixture(durable: bool, (log, synced): (i64, i64)) -> HistoryBuilder {
-    let mut builder = HistoryBuilder::with(Checkers::only(InSync::default())).created(durable, 2);
+    let mut builder = HistoryBuilder::with(Checkers::only(InSync::default())).created(durable, 2).with_log(
+        "t",
+        T0,
+        Fixture::new(),
+    );
     for (broker, log, synced) in [(1, 5, 5), (2, log, synced)] {
         let (start, end) = (Offset::ZERO, LogEnd(Offset(log)));
         let recovered = Event::Recovered {
@@ -33,7 +38,8 @@ fn reports_isr(builder: HistoryBuilder, members: &[i32]) -> HistoryBuilder {
 }
 
 fn commits(builder: HistoryBuilder, to: i64) -> HistoryBuilder {
-    builder.event(Event::HighWatermark { partition: T0, to: Offset(to) })
+    let builder = builder.event(Event::HighWatermark { partition: T0, to: Offset(to) });
+    builder.with_log("t", T0, Fixture::new().commit(&vec![Write::Plain; to as usize], &[1]))
 }
 
 #[test]

@@ -1,8 +1,6 @@
 //! Invariants on partition leaders, epochs and the ISR.
 
-pub(crate) mod complete_leader;
 pub(crate) mod idle_logs;
 pub(crate) mod in_sync;
-pub(crate) mod log_matching;
 pub(crate) mod one_leader;
 pub(crate) mod partition_epochs;

@@ -27,7 +27,7 @@ fn appended(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> Histo
 fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> HistoryBuilder {
     let (base, end) = (Offset(end - 1), Offset(end));
     let batches = vec![Batch { base, end, epoch: LeaderEpoch(epoch), crc: 7 }];
-    let log = Replayed { start: base, end: LogEnd(end), batches, sequenced: Vec::new() };
+    let log = Replayed { start: base, end: LogEnd(end), batches, contents: Vec::new() };
     let logs = BTreeMap::from([(T0, log)]);
     builder.seen(&Seen::Replayed { broker: BrokerId(broker), logs: &logs, metadata: &Metadata::default() })
 }

@@ -67,6 +67,8 @@ pub struct Conditions {
     downloads: Option<SnapshotDownloads>,
     /// Whether the recovery from a fault may take until the long time limit.
     may_recover_slowly: bool,
+    /// The time that passes only on the wall clocks, while the power is off.
+    downtime: Duration,
     /// When the harness has seen the cluster recover.
     recovered_at: Instant,
 }
@@ -91,6 +93,7 @@ impl Conditions {
             tiered_topics: scenario.tiered_topics(),
             configs: scenario.brokers.configs.clone(),
             settings: scenario.settings,
+            downtime: Duration::from_secs(3_600) * scenario.extremes.downtime_h as u32,
             isolates_one_disk: scenario.isolates_one_disk(),
             starts_without_one_disk: scenario.starts_without_one_disk(),
             administrators: scenario.clients.iter().filter_map(ClientSpec::admin_task).collect(),
@@ -208,6 +211,11 @@ impl Conditions {
     /// up.
     pub(crate) fn wall_clock_wrong_since(&self, time: Instant) -> bool {
         self.faults.kinds_since(&[FaultKind::ClockJump], time) || self.drifted_since(START)
+    }
+
+    /// How much more time may have passed on a wall clock than on the true one.
+    pub(crate) fn wall_clock_error(&self) -> Duration {
+        if self.wall_clock_wrong_since(START) { Duration::MAX } else { self.downtime }
     }
 
     /// Whether something that was due at `due` has had `allowed` without a disturbance before `now`.

@@ -34,13 +34,6 @@ impl<T> Dense<T> {
         page?.get(slot)?.as_ref()
     }
 
-    pub(crate) fn get_mut(&mut self, number: u64) -> Option<&mut T> {
-        let (page, slot) = locate(number);
-        let page = if page < NEAR_PAGES { self.near.get_mut(page as usize) } else { self.far.get_mut(&page) };
-        page?.get_mut(slot)?.as_mut()
-    }
-
-    /// Inserts or replaces the entry.
     pub(crate) fn insert(&mut self, number: u64, item: T) {
         let (page, slot) = locate(number);
         let page = if page >= NEAR_PAGES {

@@ -12,11 +12,11 @@ fn each_key_has_its_own_entry() {
     }
     for number in numbers {
         assert_eq!(dense.get(number), Some(&number));
-        *dense.get_mut(number).unwrap() -= number;
+        dense.insert(number, 0);
         assert_eq!(dense.get(number), Some(&0));
     }
     assert_eq!(dense.get(2), None);
-    assert_eq!(dense.get_mut(65), None);
+    assert_eq!(dense.get(65), None);
 }
 
 #[test]

@@ -48,8 +48,6 @@ pub struct Faults(Vec<Effect>);
 struct Effect {
     name: String,
     kind: FaultKind,
-    /// Whether a disk hangs or is slow, while its process keeps running.
-    delays_disk: bool,
     /// `None` if the fault affects all brokers.
     broker: Option<BrokerId>,
     start: Instant,
@@ -62,15 +60,7 @@ struct Effect {
 impl Effect {
     /// An effect that has not healed, with the usual recovery.
     fn new(name: &str, kind: FaultKind, broker: Option<BrokerId>, start: Instant) -> Effect {
-        Effect {
-            name: name.to_owned(),
-            kind,
-            delays_disk: false,
-            broker,
-            start,
-            recovery: RECOVERY,
-            end: None,
-        }
+        Effect { name: name.to_owned(), kind, broker, start, recovery: RECOVERY, end: None }
     }
 
     fn end(&self) -> Instant {
@@ -97,8 +87,7 @@ impl Faults {
         let (kind, further_ms) = classify(action);
         let broker = (!matches!(action, Action::Partition { .. })).then_some(broker);
         let recovery = RECOVERY + Duration::from_millis(further_ms);
-        let delays_disk = kind == FaultKind::Delay && matches!(action, Action::Disk { .. });
-        self.0.push(Effect { delays_disk, recovery, ..Effect::new(name, kind, broker, now) });
+        self.0.push(Effect { recovery, ..Effect::new(name, kind, broker, now) });
     }
 
     /// Records that a fault has healed.
@@ -157,11 +146,6 @@ impl Faults {
         self.since(time).any(|it| kinds.contains(&it.kind) && it.broker.is_none_or(|id| id == broker))
     }
 
-    /// Whether a disk of `broker` has hung or been slow since `time`.
-    pub(crate) fn disk_delayed_since(&self, broker: BrokerId, time: Instant) -> bool {
-        self.since(time).any(|it| it.delays_disk && it.broker == Some(broker))
-    }
-
     /// Whether consecutive faults may have delayed a request from the time `from` to the time `until`.
     pub(crate) fn may_delay(&self, from: Instant, until: Instant) -> bool {
         let reaches = |end: Instant, it: &Effect| {
@@ -180,8 +164,12 @@ fn classify(action: &Action) -> (FaultKind, u64) {
     /// A broker notices such a fault only when it next uses the data or the connection.
     const UNTIL_RECOVERED: u64 = u64::MAX;
     match action {
-        Action::Kill { .. } | Action::PowerLoss { .. } | Action::Stop { .. } => (FaultKind::Process, 0),
-        Action::Wipe { .. } => (FaultKind::DataLoss, UNTIL_RECOVERED),
+        Action::Kill { .. } | Action::PowerLoss { .. } | Action::Stop { .. } | Action::Remount { .. } => {
+            (FaultKind::Process, 0)
+        }
+        Action::Wipe { .. } | Action::Damage { .. } | Action::RollBack { .. } => {
+            (FaultKind::DataLoss, UNTIL_RECOVERED)
+        }
         Action::Pause { .. } => (FaultKind::Delay, 0),
         Action::Clock { fault: ClockFault::Jump(_), .. } => (FaultKind::ClockJump, 0),
         Action::Clock { fault: ClockFault::Drift(_), .. } => (FaultKind::ClockDrift, 0),

@@ -2,6 +2,7 @@
 //! two.
 
 use crate::checkers::audits::Observation;
+use crate::checkers::records::builder::Fixture;
 use crate::checkers::support::conditions::Conditions;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Audited, Checkers, Expected, Metadata, Seen, Usage};
@@ -48,25 +49,16 @@ impl HistoryBuilder {
         HistoryBuilder::with(Checkers::of_simulation(&Expected { budget, voters: 3, calm, sound }))
     }
 
-    /// Enables unclean leader elections.
-    pub(crate) fn unclean(mut self) -> HistoryBuilder {
-        self.checkers.allow_unclean_elections();
+    /// Gives the model of the records this partition.
+    pub(crate) fn with_log(mut self, topic: &str, key: PartitionKey, log: Fixture) -> HistoryBuilder {
+        self.checkers.records().insert(topic, key, log);
         self
     }
 
     /// Creates topic `t`.
     pub fn created(mut self, durable: bool, replicas: i16) -> HistoryBuilder {
         self.checkers.learn(TOPIC, "t");
-        let call = Call::CreateTopic {
-            topic: "t".into(),
-            partitions: 2,
-            durable,
-            replicas,
-            min_insync: 1,
-            retention_bytes: None,
-            retention_ms: None,
-            delete_retention_ms: None,
-        };
+        let call = Call::CreateTopic { topic: "t".into(), partitions: 2, durable, replicas };
         self.done("admin", call, Step::Ok { reply: Reply::Done })
     }
 

@@ -53,28 +53,3 @@ impl<'a> LostDisk<'a> {
         self.broker == broker && self.logs.is_none_or(|logs| logs.contains(&partition))
     }
 }
-
-/// The replicas that have been on a lost disk.
-#[derive(Debug, Default)]
-pub(crate) struct LostReplicas {
-    brokers: BTreeSet<BrokerId>,
-    replicas: BTreeSet<(BrokerId, PartitionKey)>,
-}
-
-impl LostReplicas {
-    pub(crate) fn add(&mut self, disk: LostDisk<'_>) {
-        match disk.logs {
-            Some(logs) => self.replicas.extend(logs.iter().map(|log| (disk.broker, *log))),
-            None => _ = self.brokers.insert(disk.broker),
-        }
-    }
-
-    pub(crate) fn contains(&self, broker: BrokerId, partition: PartitionKey) -> bool {
-        self.brokers.contains(&broker) || self.replicas.contains(&(broker, partition))
-    }
-
-    /// Whether any replica of the partition is among them.
-    pub(crate) fn has_any_of(&self, partition: PartitionKey) -> bool {
-        !self.brokers.is_empty() || self.replicas.iter().any(|(_, lost)| *lost == partition)
-    }
-}

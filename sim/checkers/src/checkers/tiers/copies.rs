@@ -1,12 +1,13 @@
 //! Follows the segments in the bucket, and the offsets that each tiered log has given up.
 
 use super::Observed;
-use crate::checkers::{Seen, Stored};
+use crate::checkers::Seen;
 use crate::history::Call;
 use crate::oracle::bucket::{self, ObjectKind, ObjectName, SizedBatch};
 use crate::time::Instant;
 use bytes::Bytes;
 use model::{Offset, PartitionKey, Uuid};
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -90,8 +91,8 @@ impl Copies {
                     self.released.insert(topic.clone());
                 }
             }
-            (Seen::Trimmed { partition, start, .. }, _)
-            | (_, Some(Observed::Checkpointed(partition, start))) => {
+            (Seen::Event { event: Event::Trimmed { partition, start }, .. }, _)
+            | (_, Some(Observed::Checkpointed(_, partition, start))) => {
                 let highest = self.starts.entry(*partition).or_default();
                 *highest = (*highest).max(*start);
             }
@@ -145,25 +146,25 @@ impl Copies {
         Some(covered).filter(|covered| *covered < offsets.end)
     }
 
-    /// The batches of a replica from `from` on, with those that only the bucket has before the `local` ones.
-    ///
-    /// A broker estimates the size of a part of a segment from its number of offsets. So the list ends with
-    /// an entry that has the size of the possible error.
-    pub(crate) fn with_remote(&self, key: PartitionKey, from: Offset, local: &[Stored]) -> Vec<Stored> {
+    /// The bytes of the partition's batches that begin at these offsets.
+    pub(crate) fn bytes(&self, key: PartitionKey, offsets: Range<Offset>) -> u64 {
+        let batches = self
+            .complete(key)
+            .flat_map(|(_, copy)| &copy.batches)
+            .filter(|(it, _)| offsets.contains(&it.base));
+        BTreeMap::from_iter(batches.map(|(batch, stored)| (batch.base, stored.len))).values().sum()
+    }
+
+    /// The bytes by which a broker may misjudge the size of the partition's segments. It estimates the size
+    /// of a part of a segment from its number of offsets.
+    pub(crate) fn size_error(&self, key: PartitionKey) -> u64 {
         let copies = Vec::from_iter(self.complete(key).map(|(_, copy)| copy));
-        let mut remote = Vec::from_iter(copies.iter().flat_map(|copy| &copy.batches));
-        remote.retain(|(it, _)| it.end > from && local.first().is_none_or(|first| it.base < first.base));
-        // After an unclean election, the batch with the later epoch is the log's.
-        remote.sort_by_key(|(batch, _)| (batch.base, std::cmp::Reverse(batch.epoch)));
-        remote.dedup_by_key(|(batch, _)| batch.base);
         let is_cut = |copy: &&&Copy| {
             let Range { start, end } = copy.offsets();
             copies.iter().any(|other| start < other.offsets().end && other.offsets().end < end)
         };
         let cut_by_copies: u64 = copies.iter().filter(is_cut).map(|copy| copy.estimate_error()).sum();
         let cut_by_local_start = copies.iter().map(|copy| copy.estimate_error()).max().unwrap_or(0);
-        let error =
-            Stored { base: Offset(i64::MAX), len: cut_by_copies + cut_by_local_start, latest_ms: i64::MAX };
-        remote.into_iter().map(|(_, stored)| *stored).chain(local.iter().copied()).chain([error]).collect()
+        cut_by_copies + cut_by_local_start
     }
 }

@@ -5,10 +5,10 @@ pub mod remote_objects;
 pub mod remote_work;
 
 use super::audits::{Audited, Observation};
-use super::{Batch, Rule, Seen};
+use super::{Rule, Seen};
 use crate::oracle::bucket::ObjectName;
 use bytes::Bytes;
-use model::{Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionKey};
 
 /// What the harness or an administrator has observed.
 #[derive(Clone, Debug)]
@@ -20,11 +20,9 @@ pub enum Observed {
     /// The bucket has deleted an object.
     Deleted(ObjectName),
     /// A broker that is about to start has this log start offset in its checkpoint.
-    Checkpointed(PartitionKey, Offset),
+    Checkpointed(BrokerId, PartitionKey, Offset),
     /// A request to disable this topic's tiering is about to be sent.
     Disabling(String),
-    /// A broker has returned these batches of a tiered topic.
-    Fetched(PartitionKey, Vec<Batch>),
     /// A leader has returned this offset as the last tiered one.
     LastTiered(PartitionKey, Offset),
     /// A rule of [`remote_objects`] was evaluated. The text describes a violation.

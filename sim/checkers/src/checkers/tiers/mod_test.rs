@@ -2,10 +2,10 @@
 
 use super::remote_work::State;
 use super::*;
+use crate::checkers::records::builder::{Fixture, Write, batch};
 use crate::checkers::support::history_builder::*;
 use crate::oracle::bucket::ObjectKind::{self, Indexes, Log, Manifest};
-use model::{Timestamp, Uuid};
-use records::batch::BatchBuilder;
+use model::Uuid;
 
 fn name(segment: u8, kind: ObjectKind) -> ObjectName {
     ObjectName { topic: "t".into(), partition: T0, start: Offset(0), segment: Uuid([segment; 16]), kind }
@@ -15,23 +15,23 @@ fn observe(history: HistoryBuilder, observed: Observed) -> HistoryBuilder {
     history.audited(0, Observation::Tiers(observed))
 }
 
-/// Uploads a segment whose only record, at offset 0, has this value.
-fn upload(history: HistoryBuilder, segment: u8, value: &[u8]) -> HistoryBuilder {
-    let mut batch = BatchBuilder::produced();
-    batch.push(Timestamp(1), None, Some(value));
-    let content = batch.build();
+/// Uploads a segment with this batch at offset 0.
+fn upload(history: HistoryBuilder, segment: u8, write: Write) -> HistoryBuilder {
+    let content = batch(write, 0, 0);
     let store = |history, kind| observe(history, Observed::Stored(name(segment, kind), content.clone()));
     [Log, Indexes, Manifest].into_iter().fold(history, store)
 }
 
 fn committed_to(offset: i64) -> HistoryBuilder {
-    HistoryBuilder::topic(true)
-        .under(|it| it.tiered_topics = ["t".to_owned()].into())
-        .event(high_watermark(offset))
+    HistoryBuilder::topic(true).under(|it| it.tiered_topics = ["t".to_owned()].into()).with_log(
+        "t",
+        T0,
+        Fixture::new().commit(&vec![Write::Plain; offset as usize], &[1]),
+    )
 }
 
 fn uploaded() -> HistoryBuilder {
-    upload(committed_to(1), 1, b"a")
+    upload(committed_to(1), 1, Write::Plain)
 }
 
 #[test]
@@ -46,17 +46,20 @@ fn name_of_an_object_is_parsed_although_topics_and_ids_have_dashes() {
 
 #[test]
 fn upload_has_committed_batches_that_agree_with_earlier_ones() {
-    upload(uploaded(), 2, b"a").assert_violations(&[]);
-    upload(uploaded(), 2, b"b").assert_violations(&["remote_objects"]);
-    upload(committed_to(0), 1, b"a").assert_violations(&["remote_objects"]);
+    upload(uploaded(), 2, Write::Plain).assert_violations(&[]);
+    upload(uploaded(), 2, Write::Value("b")).assert_violations(&["one_log"]);
+    upload(committed_to(0), 1, Write::Plain).assert_violations(&["one_log"]);
 }
 
 #[test]
 fn last_copy_is_deleted_only_below_the_log_start_offset() {
     let delete = |history| observe(history, Observed::Deleted(name(1, Manifest)));
-    delete(uploaded()).assert_violations(&["remote_objects"]);
-    delete(upload(uploaded(), 2, b"a")).assert_violations(&[]);
-    delete(observe(uploaded(), Observed::Checkpointed(T0, Offset(1)))).assert_violations(&[]);
+    delete(uploaded()).assert_violations(&["records_kept"]);
+    delete(upload(uploaded(), 2, Write::Plain)).assert_violations(&[]);
+    let deletion = crate::history::Call::DeleteRecords { topic: "t".into(), partition: 0, to: 1 };
+    let requested =
+        uploaded().done("admin", deletion, crate::history::Step::Info { error: "timed out".into() });
+    delete(observe(requested, Observed::Checkpointed(B1, T0, Offset(1)))).assert_violations(&[]);
     delete(observe(uploaded(), Observed::Disabling("t".into()))).assert_violations(&[]);
 }
 
@@ -69,10 +72,10 @@ fn object_without_a_record_in_the_metadata_topic_is_a_violation() {
 
 #[test]
 fn damaged_copy_replaces_no_other_until_it_is_uploaded_again() {
-    let damaged = || observe(upload(uploaded(), 2, b"a"), Observed::Damaged(name(2, Log)));
+    let damaged = || observe(upload(uploaded(), 2, Write::Plain), Observed::Damaged(name(2, Log)));
     let delete = |history| observe(history, Observed::Deleted(name(1, Manifest)));
-    delete(damaged()).assert_violations(&["remote_objects"]);
-    delete(upload(damaged(), 2, b"a")).assert_violations(&[]);
+    delete(damaged()).assert_violations(&["records_kept"]);
+    delete(upload(damaged(), 2, Write::Plain)).assert_violations(&[]);
 }
 
 #[test]

@@ -1,37 +1,22 @@
-//! Invariant I131: the bucket gets only valid copies of committed batches, and loses no needed record.
-//!
-//! The checker sees every write and deletion in the bucket. `file_removals` checks the other half: that a
-//! replica removes a segment only when the bucket has it. The checkers of the clients read both tiers.
+//! Invariant I131: what tiered storage promises beyond the records, which the
+//! [model](crate::checkers::records) checks in both tiers.
 
 use super::Observed;
-use crate::checkers::{Batch, Checker, Context, Report, Rule, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::oracle::bucket::{self, ObjectKind, ObjectName};
 use bytes::Bytes;
-use model::{LeaderEpoch, Offset, PartitionKey};
-use runtime::Event;
+use model::{Offset, PartitionKey};
 use std::collections::BTreeMap;
 
-const VALID: Rule = Rule::new(
-    "valid",
-    "An uploaded segment has consecutive, valid and committed batches from its start offset. A repeated upload \
-     changes no object.",
-);
-const SAME_RECORDS: Rule = Rule::new(
-    "same_records",
-    "The same offset and epoch hold the same batch in the bucket, on the disks and in a fetch response.",
-);
-const LAST_COPY: Rule = Rule::new(
-    "last_copy",
-    "A segment is deleted only if each of its offsets is below a durable log start offset or in another \
-     segment, or if its log may have diverged.",
+const UPLOADS: Rule = Rule::new(
+    "uploads",
+    "An uploaded segment begins at the offset in its name. A repeated upload changes no object.",
 );
 const LAST_TIERED: Rule =
     Rule::new("last_tiered", "The last tiered offset is in a segment that was uploaded.");
 /// The clients evaluate this rule and the next.
-pub const FETCHES: Rule = Rule::new(
-    "fetches",
-    "A fetch from either tier begins at its offset and has no gap. Only its first batch may exceed a size limit.",
-);
+pub const FETCHES: Rule =
+    Rule::new("fetches", "Only the first batch of a fetch from either tier may exceed a size limit.");
 #[allow(missing_docs)]
 pub const ALL_PARTITIONS: Rule = Rule::new(
     "all_partitions",
@@ -45,52 +30,22 @@ pub const ONE_OWNER: Rule =
 /// The state of the `remote_objects` checker.
 #[derive(Default)]
 pub(crate) struct RemoteObjects {
-    /// The highest high watermark of each partition.
-    committed: BTreeMap<PartitionKey, Offset>,
     /// The highest end offset that a segment of each partition has had.
     uploaded: BTreeMap<PartitionKey, Offset>,
-    /// Every batch that has been in the bucket.
-    batches: BTreeMap<(PartitionKey, Offset, LeaderEpoch), Batch>,
 }
 
 impl Checker for RemoteObjects {
-    identify!(
-        "remote_objects",
-        "I131",
-        [VALID, SAME_RECORDS, LAST_COPY, LAST_TIERED, FETCHES, ALL_PARTITIONS, ONE_OWNER]
-    );
+    identify!("remote_objects", "I131", [UPLOADS, LAST_TIERED, FETCHES, ALL_PARTITIONS, ONE_OWNER]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        if context.conditions.tiered_topics.is_empty() {
-            return;
-        }
-        match (seen, super::observed(seen)) {
-            (Seen::Event { event: Event::HighWatermark { partition, to }, .. }, _) => {
-                let committed = self.committed.entry(*partition).or_default();
-                *committed = (*committed).max(*to);
-            }
-            (Seen::Replayed { broker, logs, .. }, _) => {
-                for (key, log) in *logs {
-                    self.compare(
-                        *key,
-                        &log.batches,
-                        &format!("the disk of broker {broker}"),
-                        context,
-                        report,
-                    );
-                }
-            }
-            (_, Some(Observed::Fetched(key, batches))) => {
-                self.compare(*key, batches, "a fetch response", context, report)
-            }
-            (_, Some(Observed::Stored(name, content))) => {
-                report.evaluated(VALID);
-                if let Err(why) = self.check_upload(name, content, context, report) {
+        match super::observed(seen) {
+            Some(Observed::Stored(name, content)) => {
+                report.evaluated(UPLOADS);
+                if let Err(why) = self.check_upload(name, content, context) {
                     report.violation(format!("{}: {why}", describe(name)));
                 }
             }
-            (_, Some(Observed::Deleted(name))) => check_deletion(name, context, report),
-            (_, Some(Observed::LastTiered(key, last))) => {
+            Some(Observed::LastTiered(key, last)) => {
                 report.evaluated(LAST_TIERED);
                 if self.uploaded.get(key).is_none_or(|end| end <= last) {
                     let name = context.name(*key);
@@ -99,7 +54,7 @@ impl Checker for RemoteObjects {
                     ));
                 }
             }
-            (_, Some(Observed::Compared(rule, violation))) => {
+            Some(Observed::Compared(rule, violation)) => {
                 report.evaluated(*rule);
                 violation.iter().for_each(|text| report.violation(text.clone()));
             }
@@ -109,13 +64,7 @@ impl Checker for RemoteObjects {
 }
 
 impl RemoteObjects {
-    fn check_upload(
-        &mut self,
-        name: &ObjectName,
-        content: &Bytes,
-        context: &Context,
-        report: &mut Report,
-    ) -> Result<(), String> {
+    fn check_upload(&mut self, name: &ObjectName, content: &Bytes, context: &Context) -> Result<(), String> {
         let key = name.partition;
         if context
             .bucket
@@ -128,57 +77,13 @@ impl RemoteObjects {
         if name.kind != ObjectKind::Log {
             return Ok(());
         }
-        let batches = Vec::from_iter(bucket::batches(content.clone())?.into_iter().map(|(batch, _)| batch));
-        self.compare(key, &batches, "a new segment", context, report);
-        self.batches.extend(batches.iter().map(|batch| ((key, batch.base, batch.epoch), *batch)));
-        let (first, last) = batches.first().zip(batches.last()).ok_or("the upload is empty")?;
+        let batches = bucket::batches(content.clone())?;
+        let ((first, _), (last, _)) = batches.first().zip(batches.last()).ok_or("the upload is empty")?;
         let uploaded = self.uploaded.entry(key).or_default();
         *uploaded = (*uploaded).max(last.end);
-        match self.committed.get(&key).copied().unwrap_or_default() {
-            committed if committed < last.end => {
-                Err(format!("the upload ends at {}, beyond the high watermark {committed}", last.end))
-            }
-            _ if first.base != name.start => Err(format!("the upload begins at offset {}", first.base)),
-            _ => Ok(()),
-        }
-    }
-
-    fn compare(
-        &self,
-        key: PartitionKey,
-        batches: &[Batch],
-        place: &str,
-        context: &Context,
-        report: &mut Report,
-    ) {
-        let pairs = batches.iter().filter_map(|it| Some((it, self.batches.get(&(key, it.base, it.epoch))?)));
-        for (batch, uploaded) in pairs {
-            report.evaluated(SAME_RECORDS);
-            if (batch.end, batch.crc) != (uploaded.end, uploaded.crc) {
-                return report.violation(format!(
-                    "{}: in {place}, the batch at offset {} of epoch {} differs from the one in the bucket",
-                    context.name(key),
-                    batch.base,
-                    batch.epoch
-                ));
-            }
-        }
-    }
-}
-
-fn check_deletion(name: &ObjectName, context: &Context, report: &mut Report) {
-    let Some(copy) = context.bucket.copy(name).filter(|copy| copy.is_complete()) else { return };
-    let may_have_diverged = context.may_have_lost(&(name.topic.clone(), name.partition.index.0), 0);
-    if may_have_diverged || context.bucket.is_released(&name.topic) {
-        return;
-    }
-    report.evaluated(LAST_COPY);
-    if let Some(offset) = context.bucket.first_missing(name.partition, copy.offsets(), Some(name.segment)) {
-        let start = context.bucket.needed_from(name.partition);
-        report.violation(format!(
-            "{} was deleted, but no other segment has offset {offset}, and the log start offset is {start}",
-            describe(name)
-        ));
+        (first.base == name.start)
+            .then_some(())
+            .ok_or_else(|| format!("the upload begins at offset {}", first.base))
     }
 }
 

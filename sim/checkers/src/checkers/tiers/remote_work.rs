@@ -275,10 +275,7 @@ impl Work<'_> {
             return Ok(());
         };
         let end = oldest.offsets().end;
-        let mut later = bucket.with_remote(key, end, &[]);
-        let error = later.pop().map_or(0, |error| error.len);
-        let remote_bytes: u64 =
-            later.iter().filter(|batch| batch.base.0 < log.start).map(|batch| batch.len).sum();
+        let (remote_bytes, error) = (bucket.bytes(key, end..Offset(log.start)), bucket.size_error(key));
         let following = remote_bytes + log.segments.iter().map(|segment| segment.bytes).sum::<u64>();
         let what = if rules.retention_bytes.is_some_and(|limit| following > limit + error) {
             Some(format!(
@@ -311,9 +308,7 @@ impl Work<'_> {
     }
 
     fn may_have_diverged(&self, key: PartitionKey) -> bool {
-        self.context
-            .topic(key)
-            .is_none_or(|topic| self.context.may_have_lost(&(topic.to_owned(), key.index.0), 0))
+        self.context.records.may_have_diverged(key)
     }
 }
 

@@ -2,9 +2,10 @@
 //!
 //! Transaction `n` has the producer number `n`, and its record at offset `o` has the counter `o`.
 
-use super::{Batch, BatchKind, Log, Name, Observed, Processed, ProducerEpoch, Read, ReadAs, Unsequenced};
+use super::{Name, Observed, Processed, ProducerEpoch, Unsequenced};
 use crate::checkers::TopicPartition;
 use crate::checkers::audits::Observation;
+use crate::checkers::records::builder::{Fixture, Write};
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Value;
 use model::{PartitionIndex, PartitionKey, TopicId, Uuid};
@@ -30,23 +31,6 @@ pub(super) fn value(n: u32, offset: i64) -> Value {
 /// An epoch of producer ID 7.
 pub(super) fn epoch(epoch: i16) -> ProducerEpoch {
     ProducerEpoch { id: 7, epoch }
-}
-
-/// The batch of transaction `n` at an offset, in epoch 0 of producer ID `n`.
-pub(super) fn data(n: u32, base: i64) -> Batch {
-    Batch { kind: BatchKind::Transactional, records: vec![(base, value(n, base))], ..marker(n, base, true) }
-}
-
-pub(super) fn marker(n: u32, base: i64, commit: bool) -> Batch {
-    let producer = ProducerEpoch { id: n.into(), epoch: 0 };
-    Batch { base, next: base + 1, producer, kind: BatchKind::Marker { commit }, records: Vec::new() }
-}
-
-/// A `read_committed` fetch from offset 0 to `next`, which returns the records of (transaction, offset).
-pub(super) fn read(topic: &str, next: i64, records: &[(u32, i64)]) -> Read {
-    let records =
-        records.iter().map(|(n, offset)| (*offset, value(*n, *offset), ReadAs::Committed)).collect();
-    Read { tp: tp(topic), read_committed: true, from: 0, next, ends: None, records }
 }
 
 /// A run without observations.
@@ -99,11 +83,14 @@ impl HistoryBuilder {
         })
     }
 
-    pub(super) fn fetched(self, topic: &str, next: i64, records: &[(u32, i64)]) -> HistoryBuilder {
-        self.saw(Observed::Read(read(topic, next, records)))
+    /// A partition has committed these batches, which the next observation shows to the tracker.
+    pub(super) fn has_log(self, topic: &str, writes: &[Write]) -> HistoryBuilder {
+        let run = self.with_log(topic, key(topic), Fixture::new().commit(writes, &[1]));
+        run.saw(Observed::InitRequested { id: "other".into(), timeout_ms: 0, names_epoch: false })
     }
 
-    pub(super) fn has_log(self, topic: &str, batches: &[Batch]) -> HistoryBuilder {
-        self.saw(Observed::Log(Log { tp: tp(topic), batches: batches.to_vec() }))
+    /// The record of transaction `n` at offset 0 gets its marker.
+    pub(super) fn ended(self, n: u32, topic: &str, commits: bool) -> HistoryBuilder {
+        self.has_log(topic, &[Write::Transactional(n.into()), Write::Marker(n.into(), commits)])
     }
 }

@@ -5,7 +5,8 @@
 //! [affected](super::tracker) are exempt.
 
 use super::{Name, Observed, observed};
-use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
+use crate::checkers::records::Visible;
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::history::Value;
 use std::collections::BTreeMap;
 
@@ -18,8 +19,6 @@ const ONCE: Rule = Rule::new(
 /// The state of the `exactly_once` checker.
 #[derive(Default)]
 pub struct ExactlyOnce {
-    /// The committed records of each partition, as the read-back found them.
-    inputs: BTreeMap<TopicPartition, BTreeMap<i64, Value>>,
     /// The latest offset of each group.
     offsets: BTreeMap<String, i64>,
 }
@@ -28,7 +27,7 @@ pub struct ExactlyOnce {
 #[derive(Default)]
 struct Attempts {
     committed: Vec<Name>,
-    /// The number with an unknown outcome, whose outputs were deleted before any consumer saw them.
+    /// The number with an unknown outcome, which have no record with a marker.
     unknown: usize,
     is_exempt: bool,
 }
@@ -39,7 +38,6 @@ impl Checker for ExactlyOnce {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, _, observed)) = observed(seen) else { return };
         match observed {
-            Observed::Log(log) => _ = self.inputs.insert(log.tp.clone(), log.committed()),
             Observed::OffsetFetched { group, offset, is_current: true, .. } => {
                 self.offsets.insert(group.clone(), *offset);
             }
@@ -72,7 +70,8 @@ impl ExactlyOnce {
             }
         }
         let (topic, partition) = tp?;
-        self.inputs.get(tp?)?.iter().find_map(|(offset, value)| {
+        let inputs = context.records.visible(tp?, 0..i64::MAX);
+        inputs.iter().filter(|it| it.is_kept).find_map(|Visible { offset, value, .. }| {
             let Attempts { committed, unknown, is_exempt } = attempts.remove(value).unwrap_or_default();
             if !is_exempt {
                 report.evaluated(ONCE);

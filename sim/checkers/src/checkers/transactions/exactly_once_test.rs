@@ -1,8 +1,9 @@
 //! Tests of the `exactly_once` checker.
 
 use super::super::Unsequenced::{Commit, Offsets};
-use super::super::builder::{data, marker, run};
+use super::super::builder::run;
 use super::*;
+use crate::checkers::records::builder::Write::{Marker, Transactional};
 use crate::checkers::support::history_builder::HistoryBuilder;
 
 /// Transaction 9 commits the inputs at the offsets 0 and 1.
@@ -11,7 +12,7 @@ fn with_inputs() -> HistoryBuilder {
 }
 
 fn read_back(run: HistoryBuilder) -> HistoryBuilder {
-    let log = [data(9, 0), data(9, 1), marker(9, 2, true)];
+    let log = [Transactional(9), Transactional(9), Marker(9, true)];
     run.has_log("t", &log).has_offset(2, None).saw(Observed::ReadBackEnded)
 }
 
@@ -30,9 +31,9 @@ fn each_input_is_processed_once() {
 
 #[test]
 fn unknown_outcome_counts_either_way_until_it_is_seen() {
-    let unknown = || with_inputs().began(1, 0).processed(1, &[(9, 0)]).wrote(1, "u", 0).requested(1, Commit);
+    let unknown = || with_inputs().began(1, 0).processed(1, &[(9, 0)]).wrote(1, "uu", 0).requested(1, Commit);
     read_back(second(unknown(), 1)).assert_violations(&[]);
-    read_back(second(unknown().fetched("u", 2, &[]), 1)).assert_violations(&["exactly_once"]);
+    read_back(second(unknown().ended(1, "uu", false), 1)).assert_violations(&["exactly_once"]);
 }
 
 #[test]

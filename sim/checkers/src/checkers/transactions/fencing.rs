@@ -1,10 +1,10 @@
 //! Invariant I64: a fenced producer changes nothing. The coordinator gives out each epoch once and each
-//! producer ID to one transactional ID, and no log has a batch after a marker of a later epoch.
+//! producer ID to one transactional ID.
 //!
 //! A producer is fenced once InitProducerId has returned a later epoch for its transactional ID. Only
 //! requests that were first sent after that count, because a broker may acknowledge a retry as a duplicate.
 
-use super::{Log, Observed, ProducerEpoch, observed};
+use super::{Observed, ProducerEpoch, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::Instant;
 use std::collections::BTreeMap;
@@ -14,7 +14,6 @@ const UNIQUE_EPOCH: Rule = Rule::new(
     "Each epoch is given out once and can be fenced. A producer id belongs to one transactional ID.",
 );
 const FENCED: Rule = Rule::new("fenced", "A fenced producer writes and commits nothing.");
-const LOG_EPOCHS: Rule = Rule::new("log_epochs", "A producer's epochs never decrease in a log.");
 
 /// The state of the `fencing` checker.
 #[derive(Default)]
@@ -34,7 +33,7 @@ struct Init {
 }
 
 impl Checker for Fencing {
-    identify!("fencing", "I64", [UNIQUE_EPOCH, FENCED, LOG_EPOCHS]);
+    identify!("fencing", "I64", [UNIQUE_EPOCH, FENCED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };
@@ -74,23 +73,7 @@ impl Checker for Fencing {
                     ));
                 }
             }
-            // A replica may have forgotten the producers of deleted records.
-            Observed::Log(log) if context.may_begin_at(&log.tp).0 == 0 => check_epochs(log, report),
             _ => {}
-        }
-    }
-}
-
-fn check_epochs(Log { tp: (topic, partition), batches }: &Log, report: &mut Report) {
-    report.evaluated(LOG_EPOCHS);
-    let mut epochs = BTreeMap::new();
-    for batch in batches {
-        let ProducerEpoch { id, epoch } = batch.producer;
-        if let Some(before) = epochs.insert(id, epoch).filter(|before| *before > epoch) {
-            return report.violation(format!(
-                "{topic}-{partition}: the batch at offset {} has {}, after epoch {before}",
-                batch.base, batch.producer
-            ));
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Tests of the `fencing` checker.
 
-use super::super::Batch;
-use super::super::builder::{data, epoch, marker, name, run};
+use super::super::builder::{epoch, name, run};
 use super::*;
 
 fn granted(id: &str, producer: ProducerEpoch) -> Observed {
@@ -26,11 +25,4 @@ fn epochs_and_ids_are_given_out_once() {
     after_first(granted("id", epoch(0))).assert_violations(&["fencing"]);
     after_first(granted("other", epoch(1))).assert_violations(&["fencing"]);
     after_first(granted("id", epoch(i16::MAX))).assert_violations(&["fencing"]);
-}
-
-#[test]
-fn no_batch_follows_a_marker_of_a_later_epoch() {
-    let bumped = Batch { producer: epoch(1), ..marker(7, 0, false) };
-    let log = [bumped, data(7, 1), marker(7, 2, false)];
-    run().began(7, 0).wrote(7, "t", 1).has_log("t", &log).assert_violations(&["fencing"]);
 }

@@ -1,27 +1,20 @@
 //! The checkers of transactions.
 //!
 //! The transactional clients report what they send and receive as [`Observed`]. The `tracker` derives from
-//! that how each transaction may end and how it has ended, and the checkers compare the two.
+//! that how each transaction may end, and from its markers how it has ended.
 
-pub(crate) mod acked_commits;
-pub(crate) mod atomicity;
 #[cfg(test)]
 mod builder;
-pub(crate) mod committed_reads;
 pub(crate) mod decided_markers;
 pub(crate) mod exactly_once;
 pub(crate) mod fencing;
 mod observed;
+pub(crate) mod outcomes;
 pub(crate) mod producer_errors;
 pub(crate) mod read_cycles;
-pub(crate) mod stable_offsets;
 pub(crate) mod tracker;
-pub(crate) mod unique_records;
 
-pub use observed::{
-    Batch, BatchKind, Log, Name, Observed, Processed, ProducerEpoch, Read, ReadAs, STATE_TOPIC, StateRecord,
-    Unsequenced, key_of,
-};
+pub use observed::{Name, Observed, Processed, ProducerEpoch, Read, STATE_TOPIC, Unsequenced, key_of};
 
 use super::Seen;
 use super::audits::{Audited, Observation};

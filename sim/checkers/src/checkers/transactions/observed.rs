@@ -60,35 +60,16 @@ pub enum Observed {
     Rejected { producer: ProducerEpoch, api: ApiKey, code: ErrorCode, tp: Option<TopicPartition> },
     /// The producer learned that its commit has failed, and that the transaction is not committed.
     NotCommitted(Name, String),
-    /// The read-back has read a partition of `__transaction_state`.
-    StateLog(i32, Vec<StateRecord>),
-    /// A consumer fetched records.
+    /// The consumer of `broker/client` has returned records.
     Read(Read),
-    /// ListOffsets returned a last stable offset.
-    StableOffset(TopicPartition, i64),
     /// A fetch response is not a valid part of a log.
     Corrupt(TopicPartition, String),
     /// OffsetFetch returned an offset, whose metadata may name its transaction. It `is_current` if the
     /// request required stable offsets, and the coordinator has committed a write since the observation
     /// began.
     OffsetFetched { group: String, offset: i64, transaction: Option<Name>, is_current: bool },
-    /// The read-back has read a whole log, in which no transaction is open.
-    Log(Log),
     /// The read-back has read all logs and offsets.
     ReadBackEnded,
-    /// The read-back stopped waiting for what this text describes.
-    Unfinished(String),
-}
-
-/// A record of `__transaction_state`.
-#[derive(Clone, Debug, Hash)]
-pub struct StateRecord {
-    pub offset: i64,
-    pub id: String,
-    /// `None` in a tombstone.
-    pub producer: Option<ProducerEpoch>,
-    /// Whether the state is PrepareCommit or PrepareAbort.
-    pub is_decision: bool,
 }
 
 /// The input of a transaction.
@@ -102,57 +83,14 @@ pub struct Processed {
     pub next: i64,
 }
 
-/// The result of a fetch.
+/// The result of a poll with `read_committed`.
 #[derive(Clone, Debug, Hash)]
 pub struct Read {
     pub tp: TopicPartition,
-    pub read_committed: bool,
     pub from: i64,
     /// The consumer's position afterwards.
     pub next: i64,
-    /// The last stable offset and the high watermark, if the consumer reports them.
-    pub ends: Option<(i64, i64)>,
-    pub records: Vec<(i64, Value, ReadAs)>,
-}
-
-/// What a consumer made of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum ReadAs {
-    /// It returned the record with `read_committed`.
-    Committed,
-    /// It dropped the record, because the response lists its transaction as aborted.
-    Aborted,
-    /// It returned the record with `read_uncommitted`.
-    Uncommitted,
-}
-
-/// All batches of a partition.
-#[derive(Clone, Debug, Hash)]
-pub struct Log {
-    pub tp: TopicPartition,
-    pub batches: Vec<Batch>,
-}
-
-/// A fetched batch.
-#[derive(Clone, Debug, Hash)]
-pub struct Batch {
-    pub base: i64,
-    pub next: i64,
-    pub producer: ProducerEpoch,
-    pub kind: BatchKind,
     pub records: Vec<(i64, Value)>,
-}
-
-/// What a batch holds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum BatchKind {
-    Plain,
-    Transactional,
-    Marker {
-        commit: bool,
-    },
-    /// A control batch from which compaction has removed the marker.
-    RemovedMarker,
 }
 
 /// A record's key. Most keys are overwritten often, and the first two equal the keys of the markers.
@@ -167,11 +105,9 @@ impl Observed {
     /// The partition or group that the observation is about.
     pub fn subject(&self) -> Option<String> {
         match self {
-            Observed::Sent { tp, .. }
-            | Observed::Read(Read { tp, .. })
-            | Observed::StableOffset(tp, _)
-            | Observed::Corrupt(tp, _)
-            | Observed::Log(Log { tp, .. }) => Some(format!("{}-{}", tp.0, tp.1)),
+            Observed::Sent { tp, .. } | Observed::Read(Read { tp, .. }) | Observed::Corrupt(tp, _) => {
+                Some(format!("{}-{}", tp.0, tp.1))
+            }
             Observed::Processed(_, Processed { group, .. }) | Observed::OffsetFetched { group, .. } => {
                 Some(group.clone())
             }
@@ -221,30 +157,16 @@ impl fmt::Display for Observed {
                 write!(f, "{api:?} with {producer} failed: {code:?}")
             }
             Observed::NotCommitted(transaction, why) => write!(f, "{transaction} is not committed: {why}"),
-            Observed::StateLog(index, records) => {
-                write!(f, "{STATE_TOPIC}-{index} has {} records", records.len())
-            }
-            Observed::Read(Read { from, next, ends, records, .. }) => {
+            Observed::Read(Read { from, next, records, .. }) => {
                 write!(f, "read {subject} from {from} to {next}")?;
-                if let Some((stable, high_watermark)) = ends {
-                    write!(f, ", last stable offset {stable}, high watermark {high_watermark}")?;
-                }
-                records.iter().try_for_each(|(offset, value, how)| write!(f, ", {offset} {value} {how:?}"))
+                records.iter().try_for_each(|(offset, value)| write!(f, ", {offset} {value}"))
             }
-            Observed::StableOffset(_, offset) => write!(f, "{subject} has last stable offset {offset}"),
             Observed::Corrupt(_, why) => write!(f, "{subject} is corrupt: {why}"),
             Observed::OffsetFetched { offset, transaction, .. } => {
                 write!(f, "{subject} has offset {offset}")?;
                 transaction.iter().try_for_each(|transaction| write!(f, " from {transaction}"))
             }
-            Observed::Log(Log { batches, .. }) => {
-                write!(f, "{subject} has")?;
-                batches.iter().try_for_each(|Batch { base, producer, kind, .. }| {
-                    write!(f, " [{base} {kind:?} {}:{}]", producer.id, producer.epoch)
-                })
-            }
             Observed::ReadBackEnded => write!(f, "all transactions are read"),
-            Observed::Unfinished(what) => write!(f, "stopped waiting: {what}"),
         }
     }
 }

@@ -29,9 +29,9 @@ fn rejected(code: ErrorCode) -> Observed {
 fn failed_commit_is_not_committed() {
     let failed = || Observed::NotCommitted(name(1), "InvalidTxnState".into());
     let sent = || run().began(1, 0).wrote(1, "t", 0).requested(1, Unsequenced::Commit);
-    sent().saw(failed()).fetched("t", 2, &[]).assert_violations(&[]);
-    sent().saw(failed()).fetched("t", 2, &[(1, 0)]).assert_violations(&["producer_errors"]);
-    sent().fetched("t", 2, &[(1, 0)]).saw(failed()).assert_violations(&["producer_errors"]);
+    sent().saw(failed()).ended(1, "t", false).assert_violations(&[]);
+    sent().saw(failed()).ended(1, "t", true).assert_violations(&["producer_errors"]);
+    sent().ended(1, "t", true).saw(failed()).assert_violations(&["producer_errors"]);
 }
 
 #[test]

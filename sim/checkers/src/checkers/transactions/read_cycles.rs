@@ -1,6 +1,6 @@
 //! Invariant I67: no transactions read each other's records in a cycle (G1c).
 //!
-//! One read in such a cycle precedes the commit of its record, so `committed_reads` fails too. This checker
+//! One read in such a cycle precedes the commit of its record, so `one_log` fails too. This checker
 //! shows that the read had an effect. It ignores the transactions that a late commit of the old protocol may
 //! have [split](super::tracker).
 

@@ -6,7 +6,7 @@ use model::time::Duration;
 use model::{BrokerId, PartitionKey};
 use sim_checkers::checkers::log_dirs::Observed;
 use sim_checkers::checkers::quorum::committed::METADATA;
-use sim_checkers::checkers::tiers;
+use sim_checkers::checkers::{records, tiers};
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir::{Files, Replay, checkpointed_starts, replay, scrub};
 use sim_checkers::oracle::replica_dirs::{FUTURE, Root, replica_of};
@@ -139,7 +139,7 @@ impl Broker {
     }
 
     /// Tells the checkers that a disk with these logs was replaced, or has lost fsynced data.
-    pub(super) fn report_lost(&self, logs: Option<BTreeSet<PartitionKey>>, has_lied: bool) {
+    pub(crate) fn report_lost(&self, logs: Option<BTreeSet<PartitionKey>>, has_lied: bool) {
         let (recorder, broker) = (&self.inner.recorder, self.id);
         match logs {
             Some(logs) => recorder.log_dirs(Observed::DiskLost { broker: BrokerId(broker), has_lied, logs }),
@@ -181,6 +181,7 @@ impl Broker {
     /// Passes the files of a broker that is down to the checkers.
     pub(crate) fn check_files(&self) {
         let (recorder, broker, mut all) = (&self.inner.recorder, BrokerId(self.id), Replay::default());
+        recorder.records(records::Observed::WallClock(self.node.clock().latest_wall_ms()));
         let (mut placed, mut copies) = (BTreeMap::new(), BTreeMap::<_, Vec<_>>::new());
         for (disk, files) in self.all_files().enumerate() {
             if files.contains_key(CLEAN_SHUTDOWN) {
@@ -189,7 +190,7 @@ impl Broker {
             }
             if recorder.conditions(|run| !run.tiered_topics.is_empty()) {
                 for (partition, start) in checkpointed_starts(&files) {
-                    recorder.tiers(tiers::Observed::Checkpointed(partition, start));
+                    recorder.tiers(tiers::Observed::Checkpointed(broker, partition, start));
                 }
             }
             let replay = replay(&files, &recorder.topic_ids());

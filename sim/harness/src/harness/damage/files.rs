@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 use records::batch::{self, BatchHeader, HEADER_LEN};
+use sim_checkers::checkers::records::Harm;
 use sim_checkers::oracle::metadata;
 use sim_runtime::disk::{DiskControl, Snapshot};
 use sim_runtime::random::Stream;
-use sim_scenario::scenario::settings::{Damage, DamagedFile};
+use sim_scenario::scenario::damage::{Change, DamagedFile};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -19,6 +20,7 @@ pub(super) struct Target {
     /// Empty for a file of the log directory itself.
     pub(super) dir: String,
     pub(super) path: PathBuf,
+    pub(super) file: DamagedFile,
     /// Never empty. They are the backup's if the file is to be restored.
     contents: Bytes,
     /// The offsets of the segment that the file belongs to, or all offsets.
@@ -49,6 +51,7 @@ fn list_on(index: usize, disk: &Snapshot, backup: Option<&Snapshot>, kind: Damag
             disk: index,
             dir: dir.into(),
             path: path.into(),
+            file: kind,
             contents,
             offsets,
         })
@@ -109,24 +112,19 @@ fn kind_of(dir: &str, name: &str, is_last: bool) -> Option<DamagedFile> {
 }
 
 impl Target {
-    pub(super) fn overlaps(&self, other: &Target) -> bool {
-        self.offsets.start < other.offsets.end && other.offsets.start < self.offsets.end
+    /// What its damage does to a replica.
+    pub(super) fn harm(&self) -> Harm {
+        Harm::Damaged(match self.file {
+            DamagedFile::ClosedSegment | DamagedFile::ActiveSegment => self.offsets.clone(),
+            DamagedFile::Index | DamagedFile::Checkpoint => 0..0,
+            _ => 0..i64::MAX,
+        })
     }
 
-    fn is_closed_segment(&self) -> bool {
-        let kind = split(&self.path).and_then(|(dir, name)| kind_of(dir, name, self.offsets.end == i64::MAX));
-        kind == Some(DamagedFile::ClosedSegment)
-    }
-
-    /// Damages the file, and returns a description and the position.
-    pub(super) fn damage(&self, disk: &DiskControl, damage: Damage, stream: &mut Stream) -> (String, usize) {
-        let at = self.position(damage, stream);
-        (self.damage_at(disk, damage, at, stream), at)
-    }
-
-    /// Whether this byte of a segment is in a batch below `offset`.
-    pub(super) fn is_below(&self, at: usize, offset: i64) -> bool {
-        self.batches().iter().any(|(offsets, bytes)| bytes.contains(&at) && offsets.end <= offset)
+    /// Damages the file, and returns a description.
+    pub(super) fn damage(&self, disk: &DiskControl, change: Change, stream: &mut Stream) -> String {
+        let at = self.position(change, stream);
+        self.damage_at(disk, change, at, stream)
     }
 
     /// The offsets and the bytes of each batch of a segment.
@@ -144,55 +142,54 @@ impl Target {
     pub(super) fn damage_batch(
         &self,
         offset: i64,
-        (disk, damage): (&DiskControl, Damage),
+        (disk, change): (&DiskControl, Change),
         stream: &mut Stream,
     ) -> Option<(String, Range<i64>)> {
         let batches = self.batches();
         let (_, bytes) = batches.iter().find(|(offsets, _)| offsets.contains(&offset))?;
         let at = stream.between((bytes.start + HEADER_LEN) as u64, bytes.end as u64 - 1) as usize;
-        let damaged = match damage {
-            Damage::FlipBit => at..at + 1,
-            Damage::BadSector => at / PAGE * PAGE..(at + 1).next_multiple_of(PAGE),
-            Damage::Delete => 0..usize::MAX,
+        let damaged = match change {
+            Change::FlipBit => at..at + 1,
+            Change::BadSector => at / PAGE * PAGE..(at + 1).next_multiple_of(PAGE),
+            Change::Delete => 0..usize::MAX,
             _ => at..usize::MAX,
         };
         let reached = batches.iter().filter(|(_, it)| it.start < damaged.end && damaged.start < it.end);
         let lost = reached.map(|(offsets, _)| offsets.clone()).reduce(|first, last| first.start..last.end)?;
-        Some((self.damage_at(disk, damage, at, stream), lost))
+        Some((self.damage_at(disk, change, at, stream), lost))
     }
 
-    fn damage_at(&self, disk: &DiskControl, damage: Damage, at: usize, stream: &mut Stream) -> String {
+    fn damage_at(&self, disk: &DiskControl, change: Change, at: usize, stream: &mut Stream) -> String {
         let (mut bytes, name) = (self.contents.to_vec(), self.path.display());
-        let what = match damage {
-            Damage::FlipBit => {
+        let what = match change {
+            Change::FlipBit => {
                 bytes[at] ^= 1 << stream.below(8);
                 format!("a bit of byte {at} of {name} was flipped")
             }
-            Damage::ZeroEnd => {
+            Change::ZeroEnd => {
                 bytes[at..].fill(0);
                 format!("{name} was zeroed from byte {at}")
             }
-            Damage::Shorten => {
+            Change::Shorten => {
                 bytes.truncate(at);
                 format!("{name} was shortened to {at} bytes")
             }
-            Damage::Restore => format!("an earlier {name} was restored"),
-            Damage::Delete if self.is_closed_segment() && stream.below(2) == 0 => {
+            Change::Restore => format!("an earlier {name} was restored"),
+            Change::Delete if self.file == DamagedFile::ClosedSegment && stream.below(2) == 0 => {
                 let (live, stem) = (disk.live(), self.path.with_extension(""));
                 live.files().filter(|(it, _)| it.with_extension("") == stem).for_each(|(it, _)| {
                     disk.delete(it);
                 });
                 return format!("{}.* were deleted", stem.display());
             }
-            Damage::Delete => {
+            Change::Delete => {
                 disk.delete(&self.path);
                 return format!("{name} was deleted");
             }
-            Damage::BadSector => {
+            Change::BadSector => {
                 disk.make_unreadable(&self.path, at as u64);
                 return format!("byte {at} of {name} became unreadable");
             }
-            Damage::None | Damage::RollBack => unreachable!("{damage:?} does not apply to a file"),
         };
         disk.overwrite(&self.path, bytes.into());
         what
@@ -200,7 +197,7 @@ impl Target {
 
     /// Half of the positions in a segment are where a batch's checksum helps least: between two batches, or
     /// for a flipped bit in a header.
-    fn position(&self, damage: Damage, stream: &mut Stream) -> usize {
+    fn position(&self, change: Change, stream: &mut Stream) -> usize {
         let any = stream.index(self.contents.len());
         if self.path.extension() != Some("log".as_ref()) || stream.below(2) == 0 {
             return any;
@@ -208,6 +205,6 @@ impl Target {
         let Some((_, bytes)) = self.batches().into_iter().find(|(_, it)| it.contains(&any)) else {
             return any;
         };
-        bytes.start + if damage == Damage::FlipBit { stream.index(HEADER_LEN) } else { 0 }
+        bytes.start + if change == Change::FlipBit { stream.index(HEADER_LEN) } else { 0 }
     }
 }

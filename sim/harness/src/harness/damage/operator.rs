@@ -1,96 +1,122 @@
 //! The steps of `docs/operate/recovery.md` that the operator takes if the cluster does not heal by itself.
 
-use super::{DamagePhase, files};
-use crate::harness::{Broker, LogCommand};
+use super::{Changed, files, injector};
+use crate::harness::{Broker, LogCommand, Run};
 use crate::workload::replica_reader;
+use model::BrokerId;
 use model::time::Duration;
+use sim_checkers::checkers::quorum::committed::METADATA;
+use sim_checkers::checkers::records::{Harm, Observed};
 use sim_checkers::oracle::metadata;
+use sim_scenario::scenario::damage::{Change, DamagedFile};
 use std::cmp::Reverse;
-use std::ops::Range;
 use std::path::Path;
 
+/// The time for which the operator lets the cluster recover by itself.
+const OPERATOR_DELAY: Duration = Duration::from_secs(30);
 /// The checkpoints that keep a node from starting while they are unreadable.
 const NEEDED_CHECKPOINTS: [&str; 2] = ["recovery-point-offset-checkpoint", "log-start-offset-checkpoint"];
 
-/// A log whose replicas all lack the same batch.
-pub(super) struct LastCopies {
-    dir: String,
-    /// The index of each replica's node, and its damaged offsets.
-    damaged: Vec<(usize, Range<i64>)>,
-}
-
-impl LastCopies {
-    /// `None` if a replica is intact, because the cluster must then heal without a salvage.
-    pub(super) fn of(dir: &str, damaged: Vec<(usize, Range<i64>)>, nodes: &[Broker]) -> Option<LastCopies> {
-        let has_log = |broker: &&Broker| broker.roots().iter().any(|root| root.dirs.contains(dir));
-        (damaged.len() == nodes.iter().filter(has_log).count())
-            .then(|| LastCopies { dir: dir.into(), damaged })
-    }
-}
-
-impl DamagePhase<'_> {
-    /// `leaderless` is a partition that has no leader although all brokers run.
-    pub(super) async fn take_next_step(&mut self, leaderless: Option<(String, i32)>) {
-        let run = self.run;
-        if let Some(dir) = self.last_copies.as_ref().map(|it| it.dir.clone())
-            && (leaderless.is_some()
-                || run.as_client("operator", move |it| replica_reader::needs_salvage(it, dir)).await)
+impl Run {
+    /// Takes the next step for a cluster that has not served all replicas for this long.
+    pub(in crate::harness) async fn operate(&self, waited: Duration, leaderless: Vec<(String, i32)>) {
+        if waited < OPERATOR_DELAY || self.kept.damage.is_empty() {
+            return;
+        }
+        let last_copies = self.kept.damage.lock().last_copies.as_ref().map(|(dir, _)| dir.clone());
+        if let Some(dir) = last_copies
+            && (leaderless.iter().any(|(topic, index)| dir == format!("{topic}-{index}"))
+                || self.as_client("operator", move |it| replica_reader::needs_salvage(it, dir)).await)
         {
             self.salvage().await;
-        } else if let Some((topic, index)) = leaderless {
-            run.world.note(format!("the operator requests an unclean election for {topic}-{index}"));
-            run.as_client("operator", move |it| replica_reader::elect_uncleanly(it, topic, index)).await;
+        } else if !leaderless.is_empty() {
+            self.world.note(format!("the operator requests unclean elections for {leaderless:?}"));
+            self.as_client("operator", move |it| replica_reader::elect_uncleanly(it, leaderless)).await;
         }
     }
 
     /// Follows the manual's "Salvage".
-    async fn salvage(&mut self) {
-        let run = self.run;
-        let LastCopies { dir, mut damaged } = self.last_copies.take().expect("all copies are damaged");
-        for (node, _) in &damaged {
-            run.brokers[*node].stopped().await;
+    async fn salvage(&self) -> Option<()> {
+        let (dir, damaged) = self.kept.damage.lock().last_copies.take()?;
+        let key_on = |it: &Broker| {
+            self.recorder.with_records(|records| {
+                records.logs_of(BrokerId(it.id)).find(|it| it.0 == dir).map(|it| it.1)
+            })
+        };
+        let mut replicas = Vec::from_iter(self.brokers.iter().filter_map(|it| Some((it, key_on(it)?))));
+        for (broker, _) in &replicas {
+            broker.stopped().await;
         }
         // A replica that has left the ISR since the damage lacks later records too.
-        damaged.sort_by_cached_key(|(node, offsets)| {
-            (Reverse(files::log_end(&run.brokers[*node].disks, &dir)), offsets.end - offsets.start)
-        });
-        self.logs.get_mut(&dir).expect("the log was read").accept_loss(damaged[0].1.clone());
-        for (rank, (node, _)) in damaged.iter().enumerate() {
-            let command = if rank == 0 { LogCommand::Salvage } else { LogCommand::Discard };
-            run.brokers[*node].run_before_start(command(dir.clone()));
+        let lost =
+            |broker: &Broker| damaged.iter().find(|it| it.0 == broker.id).map_or(0..0, |it| it.1.clone());
+        replicas.sort_by_cached_key(|(it, _)| (Reverse(files::log_end(&it.disks, &dir)), lost(it).count()));
+        for (rank, (broker, key)) in replicas.iter().enumerate() {
+            let (command, observed) = match rank {
+                0 => (LogCommand::Salvage(dir.clone()), Observed::Salvaged(*key, lost(broker))),
+                _ => (
+                    LogCommand::Discard(dir.clone()),
+                    Observed::Harmed(BrokerId(broker.id), *key, Harm::Removed),
+                ),
+            };
+            self.recorder.records(Observed::FilesChanged(BrokerId(broker.id)));
+            self.recorder.records(observed);
+            broker.run_before_start(command);
         }
-        self.note(format!("{dir} was salvaged on b{}", run.brokers[damaged[0].0].id));
-        while !damaged.is_empty() {
-            let (node, _) = damaged.swap_remove(self.stream.index(damaged.len()));
-            run.brokers[node].start();
-            run.world.sleep(Duration::from_millis(self.pause_ms())).await;
+        self.kept
+            .damage
+            .lock()
+            .descriptions
+            .push(format!("{dir} was salvaged on b{}", replicas.first()?.0.id));
+        let mut stream = self.world.stream("salvage");
+        stream.shuffle(&mut replicas);
+        for (broker, _) in replicas {
+            broker.start();
+            self.world.sleep(injector::delay(&mut stream)).await;
         }
+        Some(())
     }
 
-    /// Does what the error of a node with such a file says.
-    pub(super) async fn remove_unreadable_checkpoint(&mut self, broker: &Broker) {
-        let is_needed = |path: &Path| NEEDED_CHECKPOINTS.iter().any(|name| path == Path::new(name));
-        let Some((_, disk, path)) =
-            self.unreadable.take_if(|(id, _, path)| *id == broker.id && is_needed(path))
-        else {
-            return;
-        };
-        self.run.world.note(format!("the operator removes {} on b{}", path.display(), broker.id));
-        broker.stopped().await;
-        broker.take_failure();
-        broker.disks[disk].delete(&path);
-        broker.start();
+    /// Does what the error of each damaged node says that has failed since the last call.
+    pub(in crate::harness) async fn restart_damaged_nodes(&self) -> Result<(), String> {
+        let mut result = Ok(());
+        for broker in &self.brokers {
+            let own = Vec::from_iter(
+                self.kept.damage.lock().files.iter().filter(|it| it.broker == broker.id).cloned(),
+            );
+            if own.is_empty() || !broker.take_failure() && broker.node.is_up() {
+                continue;
+            }
+            result = Err(format!("node {} does not run", broker.id));
+            if !broker.fails_to_start() {
+                continue;
+            }
+            let is_needed = |path: &Path| NEEDED_CHECKPOINTS.iter().any(|name| path == Path::new(name));
+            let is_unreadable = |it: &&Changed| it.change == Change::BadSector && is_needed(&it.path);
+            broker.stopped().await;
+            for Changed { disk, path, .. } in own.iter().filter(is_unreadable) {
+                if broker.disks[*disk].live().read(path).is_some() {
+                    self.world.note(format!("the operator removes {} on b{}", path.display(), broker.id));
+                    broker.disks[*disk].delete(path);
+                }
+            }
+            if own.iter().any(|it| it.file == DamagedFile::MetadataLog) {
+                self.replace_metadata(broker);
+            }
+            broker.take_failure();
+            broker.start();
+        }
+        result
     }
 
-    /// Follows the manual's "The metadata log", for a node that does not start.
-    pub(super) async fn replace_metadata(&self, broker: &Broker) {
-        if self.run.voters().contains(&broker.id) {
-            self.run.world.note(format!("the operator replaces the disk of b{}", broker.id));
-            return broker.replace_disk();
+    /// Follows the manual's "The metadata log".
+    fn replace_metadata(&self, broker: &Broker) {
+        if self.voters().contains(&broker.id) {
+            self.world.note(format!("the operator replaces the disk of b{}", broker.id));
+            broker.replace_disk();
+        } else {
+            broker.report_lost(Some([METADATA].into()), true);
+            broker.run_before_start(LogCommand::Discard(format!("{}0", metadata::DIR)));
         }
-        broker.stopped().await;
-        broker.take_failure();
-        broker.run_before_start(LogCommand::Discard(format!("{}0", metadata::DIR)));
-        broker.start();
     }
 }

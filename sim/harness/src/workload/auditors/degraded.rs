@@ -2,7 +2,7 @@
 
 use super::member::Member;
 use super::{Client, REQUEST_MS, Session, batch_of, call, code, leader_session};
-use crate::workload::transactions::consumer::fetch_unreported;
+use crate::workload::transactions::consumer::fetch;
 use crate::workload::transactions::requests::{self, Api, Identity};
 use crate::workload::transactions::router::{Router, Target};
 use crate::workload::{TOPIC_CONFIGS, config_admin, coordinators, record_deleter, topic_admin};
@@ -11,7 +11,7 @@ use model::PartitionIndex;
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 use runtime::Runtime;
-use sim_checkers::checkers::transactions::{ProducerEpoch, ReadAs};
+use sim_checkers::checkers::transactions::ProducerEpoch;
 use sim_checkers::history::Value;
 use sim_scenario::scenario::TopicSpec;
 use std::net::SocketAddr;
@@ -104,7 +104,7 @@ impl Progress {
             }
             Operation::Fetch => {
                 for &(offset, value) in &self.acknowledged {
-                    expect_record(client, (offset, value, ReadAs::Uncommitted)).await?;
+                    expect_record(client, (offset, value), None).await?;
                 }
                 Ok(())
             }
@@ -113,8 +113,7 @@ impl Progress {
             Operation::EndTransaction { commits } => {
                 let (identity, offset, value) = self.transaction.as_ref().expect("a transaction has begun");
                 send(client, Target::TransactionCoordinator(NAME.into()), identity.end(commits)).await?;
-                let outcome = if commits { ReadAs::Committed } else { ReadAs::Aborted };
-                expect_record(client, (*offset, *value, outcome)).await
+                expect_record(client, (*offset, *value), Some(commits)).await
             }
             Operation::ProduceOldRecord => {
                 self.produce(client, OLD_TOPIC, -1, ErrorCode::None).await.map(drop)
@@ -206,14 +205,15 @@ async fn send<Q: Api>(client: &mut Client, target: Target, request: Q) -> Attemp
     router.send(client, &target, None, request).await.map_err(|why| format!("{:?} fails: {why:?}", Q::KEY))
 }
 
-async fn expect_record(client: &mut Client, record: (i64, Value, ReadAs)) -> Attempt {
+/// With the outcome of its transaction, it reads with `read_committed`.
+async fn expect_record(client: &mut Client, record: (i64, Value), commits: Option<bool>) -> Attempt {
     let (mut session, topic) = leader(client, NAME).await?;
     let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1 << 16 };
-    let read_committed = record.2 != ReadAs::Uncommitted;
-    let fetched = fetch_unreported(client, &mut session, (&topic, 0), record.0, read_committed, limits).await;
-    match fetched.map_err(|error| format!("Fetch returns {error:?}"))?.read.records.first() {
-        Some(first) if *first == record => Ok(()),
-        first => Err(format!("Fetch returns {first:?} instead of {record:?}")),
+    let fetched = fetch(client, &mut session, (&topic, 0), record.0, commits.is_some(), limits).await;
+    let fetched = fetched.map_err(|error| format!("Fetch returns {error:?}"))?;
+    match fetched.next > record.0 && fetched.records.contains(&record) == commits.unwrap_or(true) {
+        true => Ok(()),
+        false => Err(format!("Fetch returns {:?} for {record:?}", fetched.records.first())),
     }
 }
 

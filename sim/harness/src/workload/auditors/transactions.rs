@@ -20,7 +20,7 @@ use runtime::Runtime;
 use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::checkers::support::conditions::SLACK_MS;
-use sim_checkers::checkers::transactions::{ProducerEpoch, ReadAs};
+use sim_checkers::checkers::transactions::ProducerEpoch;
 use sim_checkers::history::Value;
 use sim_checkers::time::{Duration, Instant, MILLISECOND};
 use sim_scenario::scenario::transactions::LATEST_VERSION;
@@ -360,15 +360,12 @@ impl Audit<'_> {
         let mut limits = FetchLimits { max_wait_ms: wait_ms as i32, min_bytes: 1, max_bytes: 1 << 20 };
         let mut values = Vec::new();
         loop {
-            let fetched =
-                consumer::fetch_unreported(self.client, session, (&self.topic, 0), from, true, limits);
-            let read = fetched.await.ok()?.read;
+            let fetched = consumer::fetch(self.client, session, (&self.topic, 0), from, true, limits);
+            let read = fetched.await.ok()?;
             if read.next == from {
                 return Some(values);
             }
-            values.extend(
-                read.records.iter().filter(|(.., how)| *how == ReadAs::Committed).map(|record| record.1),
-            );
+            values.extend(read.records.iter().map(|(_, value)| *value));
             (from, limits.max_wait_ms) = (read.next, 0);
         }
     }

@@ -11,7 +11,7 @@ use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
-use sim_checkers::checkers::transactions::{Name, Observed, Processed, ReadAs};
+use sim_checkers::checkers::transactions::{Name, Observed, Processed};
 use sim_scenario::scenario::transactions::{Input, KEPT, RETAINED};
 
 /// The protocol type and assignor name; the value does not matter.
@@ -111,10 +111,9 @@ impl Pipeline {
             client.rest_ms(100).await;
             return None;
         };
-        let committed = fetched.read.records.iter().filter(|(.., how)| *how == ReadAs::Committed);
-        let records: Vec<_> = committed.take(count).collect();
-        let next = records.last().map_or(fetched.read.next, |(last, ..)| last + 1);
-        let inputs = records.iter().map(|(_, value, _)| *value).collect();
+        let records = &fetched.records[..count.min(fetched.records.len())];
+        let next = records.last().map_or(fetched.next, |(last, _)| last + 1);
+        let inputs = records.iter().map(|(_, value)| *value).collect();
         Some(Processed { group: self.input.group.clone(), tp, inputs, next })
     }
 

@@ -14,7 +14,7 @@ use client::producer::{
 };
 use model::time::Duration;
 use sim_checkers::checkers::transactions::{
-    Name, Observed, Processed, ProducerEpoch, Read, ReadAs, Unsequenced, key_of,
+    Name, Observed, Processed, ProducerEpoch, Read, Unsequenced, key_of,
 };
 use sim_checkers::history::Value;
 use sim_scenario::scenario::transactions::{RETAINED, TransactionalProducer as Spec};
@@ -220,11 +220,11 @@ pub(super) async fn consume(mut client: Client) {
                 }
                 Err(why) => return client.report(Observed::Corrupt(tp, why.to_string())),
             };
-            records.push((record.offset, value, ReadAs::Committed));
+            records.push((record.offset, value));
             next = record.offset + 1;
         }
         if next > from {
-            let read = Read { tp: tp.clone(), read_committed: true, from, next, ends: None, records };
+            let read = Read { tp: tp.clone(), from, next, records };
             client.report(Observed::Read(read));
             from = next;
         }

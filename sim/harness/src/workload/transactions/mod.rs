@@ -10,7 +10,6 @@ mod read_back;
 pub(super) mod requests;
 pub(super) mod router;
 mod setup;
-mod state_log;
 
 pub(crate) use producer::leave_unfinished;
 pub(crate) use read_back::read_back;

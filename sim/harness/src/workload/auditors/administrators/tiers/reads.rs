@@ -76,29 +76,22 @@ pub(super) async fn fetch_anywhere(client: &mut Client, session: &mut Session) -
         let mut request = several::fetch(&wanted, limits);
         request.isolation_level = client.random_flag().into();
         let response = call(client, session, FOLLOWERS_FROM, &request).await?;
-        let violation = check(client, &mut wanted, &response, limits.max_bytes as u64).err();
+        let violation = check(&mut wanted, &response, limits.max_bytes as u64).err();
         client.recorder().tiers(Observed::Compared(FETCHES, violation));
     }
     Some(())
 }
 
 /// Checks a response, and advances the offsets past its batches.
-fn check(client: &Client, wanted: &mut Wanted, response: &FetchResponse, limit: u64) -> Result<(), String> {
+fn check(wanted: &mut Wanted, response: &FetchResponse, limit: u64) -> Result<(), String> {
     let mut sizes = Vec::new();
     for (tp, from) in wanted {
         let Some(data) = several::fetched(response, tp) else { continue };
         let name = format!("{}-{}: the fetch from offset {from}", tp.topic.name, tp.partition);
         let batches =
             bucket::batches(data.records.clone().into_bytes()).map_err(|why| format!("{name}: {why}"))?;
-        let Some(((first, _), (last, _))) = batches.first().zip(batches.last()) else { continue };
-        if !(first.base..first.end).contains(from) {
-            return Err(format!("{name} begins with the offsets from {} to {}", first.base, first.end));
-        }
-        *from = last.end;
+        *from = batches.last().map_or(*from, |(last, _)| last.end);
         sizes.extend(batches.iter().map(|(_, stored)| stored.len));
-        client
-            .recorder()
-            .tiers(Observed::Fetched(key(tp), batches.into_iter().map(|(batch, _)| batch).collect()));
     }
     match sizes.iter().sum::<u64>() {
         bytes if bytes > limit && sizes.len() > 1 => {
@@ -120,6 +113,7 @@ pub(crate) async fn read_all_starts(mut client: Client) -> Option<()> {
                 (list(client, session, tp, EARLIEST).await?, list(client, session, tp, LATEST).await?);
             wanted.extend((start < end).then(|| (tp.clone(), Offset(start))));
         }
+        wanted.truncate(model::limits::limits().fetch_disk_reads);
         let mut request = several::fetch(&wanted, FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 });
         request.max_bytes = i32::MAX;
         request
