@@ -138,15 +138,23 @@ class TestStrict:
 
 
 class TestLateFinding:
+    def test_drops_a_record(self, tidemark_session):
+        tidemark_session.inject("cut-network", on="produce", topic="orders")
+        producer = Producer({**tidemark_session.client_config(), "message.timeout.ms": 1500, "log_level": 0})
+        producer.produce("orders", "never delivered")
+        assert producer.flush(100) == 0
+
+    def test_last(self, tidemark_session):
+        produce("orders")
+
+
+class TestLateHint:
     def test_leaves_a_transaction_open(self, tidemark_session):
         producer = Producer({**tidemark_session.client_config(), "transactional.id": "open"})
         producer.init_transactions(60)
         producer.begin_transaction()
         producer.produce("orders", "never committed")
         assert producer.flush(100) == 0
-
-    def test_last(self, tidemark_session):
-        produce("orders")
 
 
 class TestOwnCluster:

@@ -101,14 +101,15 @@ class SessionCluster(Suite):
         self.assertRegex(output, r"test_a_finding\n(  .*\n)*  report: .*session/seed-0.html\n  repeat: pytest ")
         self.assertIn("1 failed in", self.run_command(self.properties("test_an_assertion[seed3]")["repeat"], code=1))
 
-    def test_a_finding_at_the_end_names_its_test_and_fails_a_strict_session_also_with_xdist(self):
-        summary = r"test_leaves_a_transaction_open\n(  .*\n)*  finding abandoned_transaction: "
-        self.assertRegex(self.pytest("cases.py::TestLateFinding"), summary)
-        output = self.pytest("-n 2 -o tidemark_strict=true cases.py::TestLateFinding", code=1)
-        self.assertRegex(output, summary)
+    def test_a_finding_at_the_end_names_its_test_and_fails_the_session_also_with_xdist(self):
+        output = self.pytest("-n 2 cases.py::TestLateFinding", code=1)
+        self.assertRegex(output, r"test_drops_a_record\n(  .*\n)*  finding dropped_records: ")
         self.assertIn("2 passed, 1 error", output)
-        self.assertIn("abandoned_transaction", self.properties("test_leaves_a_transaction_open")["finding"])
-        self.assertIn("test_leaves_a_transaction_open", self.element("tidemark_session").find("error").text)
+        self.assertIn("dropped_records", self.properties("test_drops_a_record")["finding"])
+        self.assertIn("test_drops_a_record", self.element("tidemark_session").find("error").text)
+
+    def test_a_hint_is_in_the_summary_and_fails_no_strict_session(self):
+        self.assertIn("hint abandoned_transaction: ", self.pytest("-o tidemark_strict=true cases.py::TestLateHint"))
 
     def test_a_seed_gets_a_warning_if_no_test_uses_a_cluster(self):
         warning = "warning: no test used a simulated cluster"

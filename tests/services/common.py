@@ -108,6 +108,13 @@ def database(name: str) -> sqlite3.Connection:
     return connection
 
 
+def changed(settings: dict[str, Any], separator: str = ".") -> dict[str, Any]:
+    """Adds the client setting with which score.py generates a bug. Its name has this separator."""
+    key, _, text = os.environ.get("CHANGED_SETTING", "").partition("=")
+    value = json.loads(text) if text.isdigit() or text in ("true", "false") else text
+    return {**settings, key.replace(".", separator): value} if key else settings
+
+
 def require(condition: object, message: str) -> None:
     """Exits with 1 and the message unless the condition holds."""
     if not condition:

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Runs the simulator on each service with its bug and with --fixed, and prints one line for each result.
 
+With `--variant settings`, it runs each fixed service with each of the `settings` in its case.json, one at a time.
 Exits with 1 if a service with a bug passes or a fixed service fails.
 Options after `--` go to the simulator's `app` command.
 """
@@ -55,19 +56,24 @@ def build(names: list[str]) -> None:
 
 
 def score(simulator: str, name: str, variant: str, out: Path, options: list[str]) -> tuple[bool, str]:
-    """Runs one variant of one case. Returns whether the result is the expected one, and the line to print."""
+    """Runs one variant of one case: `bug`, `fixed`, or a setting that gives the fixed service a bug.
+
+    Returns whether the result is the expected one, and the line to print.
+    """
     case = load(name)
     command = [simulator, "app"]
     for topic in case["topics"]:
         command += ["--topic", topic]
     command += ["--out", str(out / f"{name}-{variant}")]
-    command += ["--service", case["service"] + (" --fixed" if variant == "fixed" else ""), "--check", case["check"]]
+    command += ["--service", case["service"] + ("" if variant == "bug" else " --fixed"), "--check", case["check"]]
     for key in ("setup", "ready"):
         if case.get(key):
             command += [f"--{key}", case[key]]
     command += [*options, "--", "sh", "-c", case["command"]]
     path = f"{VENV / 'bin'}{os.pathsep}{os.environ['PATH']}"
     environment = {**os.environ, "BUILD": str(BUILD), "PYTHONPATH": str(HERE), "PATH": path}
+    if "=" in variant:
+        environment["CHANGED_SETTING"] = variant
     log = out / f"{name}-{variant}.txt"
     start = time.monotonic()
     with log.open("wb") as output:
@@ -92,7 +98,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--simulator", required=True, metavar="PATH", help="the tidemark-sim program")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="how many simulators run at once")
-    parser.add_argument("--variant", choices=["bug", "fixed", "both"], default="both")
+    parser.add_argument("--variant", choices=["bug", "fixed", "both", "settings"], default="both")
     parser.add_argument("--out", type=Path, default=BUILD / "out", metavar="DIR", help="where the output goes")
     parser.add_argument("--no-build", action="store_true", help="use what an earlier run built")
     parser.add_argument("names", nargs="*", metavar="NAME", help="the cases to run (default: all)")
@@ -111,11 +117,14 @@ def main() -> int:
     out = arguments.out.resolve()
     out.mkdir(parents=True, exist_ok=True)
     variants = ["bug", "fixed"] if arguments.variant == "both" else [arguments.variant]
+    cases = [(name, variant) for name in names for variant in variants]
+    if arguments.variant == "settings":
+        cases = [(name, setting) for name in names for setting in load(name).get("settings", [])]
     all_expected = True
     pool = ThreadPoolExecutor(arguments.jobs)
     try:
         simulator = os.path.abspath(program)
-        runs = [pool.submit(score, simulator, name, variant, out, options) for name in names for variant in variants]
+        runs = [pool.submit(score, simulator, name, variant, out, options) for name, variant in cases]
         for run in as_completed(runs):
             expected, line = run.result()
             all_expected &= expected

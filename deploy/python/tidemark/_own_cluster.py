@@ -35,7 +35,7 @@ def own_cluster(case: Case, directory: Path) -> Iterator[Cluster]:
 def _explain(case: Case, result: Result) -> None:
     outcome = case.outcome
     outcome.faults, outcome.findings, outcome.report = result.faults, result.findings, result.report
-    outcome.warnings += result.warnings
+    outcome.warnings += result.warnings + result.hints
     if case.failed_report is None and (result.failure is None or (case.has_xfailed and result.is_complete)):
         return
     outcome.is_shown = True

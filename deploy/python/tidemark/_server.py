@@ -41,6 +41,7 @@ class Result:
     findings: list[Finding] = field(default_factory=list)
     faults: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    hints: list[str] = field(default_factory=list)
     report: str | None = None
     #: False if the simulator has crashed or hung.
     is_complete: bool = True
@@ -91,6 +92,7 @@ class Server:
             return Result(f"{exited} and wrote no result", self.output(), is_complete=False)
         failure = written["failure"] or (exited if code != 0 else None)
         fields = {key: written[key] for key in ["findings", "faults", "warnings", "report"]}
+        fields["hints"] = [f"hint {it['name']}: {it['what']} Remedy: {it['remedy']}" for it in written.get("hints", [])]
         return Result(failure, self.output(), has_connected=written.get("has_connected"), **fields)
 
     def output(self) -> str:

@@ -131,6 +131,7 @@ class Session:
             return
         if result is not None:
             shared.add_findings(result.findings)
+            self.summary.notes += map(printable, result.hints)
             if shared.cases and result.has_connected is not None:
                 self.summary.connected.append(result.has_connected)
             for outcome in [shared.outcome, *(case.outcome for case in shared.cases.values())]:

@@ -25,6 +25,6 @@ mod setup;
 
 pub use bridge::{COMMAND, Notice, Owner, Phase, ServiceState, Signal, Step};
 pub use cluster::{OTHER_OUTPUT, Outcome, TestRun};
-pub use findings::{FINDINGS, Finding};
+pub use findings::{ADVICE, FINDINGS, Finding, Results};
 pub use host::{FindOwner, Host, Steps, Tls};
 pub use setup::{Ports, Services, Setup, parse_config};

@@ -7,6 +7,7 @@
 use crate::fault::Fault;
 use crate::fault::Kind::{self, *};
 use crate::fault::Trigger::{self, *};
+use crate::findings::Results;
 use records::batch::crc32c;
 use serde::{Deserialize, Serialize};
 use sim_runtime::random::Stream;
@@ -38,6 +39,8 @@ pub struct Profile {
     pub commit_wait_ms: Option<u64>,
     /// The number of records in each topic that the services write.
     pub output_records: BTreeMap<String, u64>,
+    /// What they have written there, if later runs compare theirs with it.
+    pub results: Results,
     /// The tests that the command has announced.
     pub tests: BTreeMap<String, Profile>,
 }

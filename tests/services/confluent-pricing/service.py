@@ -6,7 +6,7 @@ import sys
 import threading
 from typing import Any
 
-from common import SERVERS, end_offsets
+from common import SERVERS, changed, end_offsets
 from confluent_kafka import (
     OFFSET_BEGINNING,
     Consumer,
@@ -49,8 +49,8 @@ def main() -> None:
     discounts = load_discounts()
     stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-    producer = Producer({"bootstrap.servers": SERVERS, "enable.idempotence": True})
-    consumer = Consumer({**CONSUMER, "group.id": "pricing", "session.timeout.ms": 10000})
+    producer = Producer(changed({"bootstrap.servers": SERVERS, "enable.idempotence": True}))
+    consumer = Consumer(changed({**CONSUMER, "group.id": "pricing", "session.timeout.ms": 10000}))
     consumer.subscribe(["carts"])
     try:
         while not stopping.is_set():

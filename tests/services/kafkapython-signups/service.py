@@ -5,7 +5,7 @@ import signal
 import sys
 import threading
 
-from common import DIRECTORY, SERVERS, database
+from common import DIRECTORY, SERVERS, changed, database
 from kafka import KafkaProducer
 
 FIXED = "--fixed" in sys.argv
@@ -20,10 +20,10 @@ def main() -> None:
     producer = KafkaProducer(
         bootstrap_servers=SERVERS.split(","),
         client_id=f"signups-{INSTANCE}",
-        acks="all",
         linger_ms=5,
         request_timeout_ms=5000,
         delivery_timeout_ms=15000,
+        **changed({"acks": "all"}, "_"),
     )
     producer.partitions_for("signups")
     (DIRECTORY / f"ready-{INSTANCE}").touch()

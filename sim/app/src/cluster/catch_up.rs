@@ -204,7 +204,7 @@ impl Cluster {
                 ..Finding::default()
             };
             match last.unread {
-                Some(unread) => state.outcome.findings.push(describe("stalled_consumer", "fetched", unread)),
+                Some(unread) => state.outcome.hints.push(describe("stalled_consumer", "fetched", unread)),
                 None => state
                     .outcome
                     .hints

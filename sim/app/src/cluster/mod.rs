@@ -101,15 +101,9 @@ impl Outcome {
         self.tests.iter().find(|test| test.failure.is_some() || test.ended.is_none())
     }
 
-    /// The hints, if there is a failure or a finding that they can explain.
-    pub fn relevant_hints(&self) -> &[Finding] {
-        let is_stalled = self.findings.iter().any(|it| it.name == "stalled_consumer");
-        if self.failure.is_some() || is_stalled { &self.hints } else { &[] }
-    }
-
-    /// The findings, and then those hints.
+    /// The findings, and then the hints.
     pub fn causes(&self) -> impl Iterator<Item = &Finding> {
-        self.findings.iter().chain(self.relevant_hints())
+        self.findings.iter().chain(&self.hints)
     }
 }
 

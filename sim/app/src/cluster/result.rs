@@ -37,9 +37,15 @@ impl Cluster {
         outcome.findings = self.findings(&logs, unread, true);
         let logs = Logs::from_iter(std::mem::take(&mut self.state().deleted_logs).into_iter().chain(logs));
         outcome.profile.output_records = self.state().analysis.output_records(&logs);
-        if outcome.failure.is_some() || outcome.findings.iter().any(|it| it.name == "stalled_consumer") {
-            outcome.hints = self.hints(&outcome, &logs);
+        if self.setup.services.programs > 0 {
+            outcome.profile.results = self.state().analysis.results(&logs);
         }
+        let changes = outcome.profile.results.findings(&self.setup.usual.results, ended);
+        let stalled = Vec::from_iter(outcome.hints.extract_if(.., |it| it.name == "stalled_consumer"));
+        let needs_cause = outcome.failure.is_some() || !changes.is_empty() || !stalled.is_empty();
+        let causes = if needs_cause { self.hints(&outcome, &logs) } else { Vec::new() };
+        outcome.hints = [stalled, causes, self.state().analysis.advice()].concat();
+        outcome.findings.extend(changes);
         self.name_tests(&mut outcome.hints);
         outcome.violations = recorder.violations();
         for rule in recorder.rule_counts() {

@@ -17,9 +17,9 @@ const REMEDY_AFTER_KILL: &str = "Use the same transactional.id after a restart a
                                  startup, which aborts the old transaction, or lower transaction.timeout.ms. Otherwise it blocks consumers with \
                                  isolation.level=read_committed until transaction.timeout.ms passes.";
 
-pub(super) fn findings(transactions: &Transactions, last_kill: Step, has_ended: bool) -> Vec<Finding> {
+pub(super) fn findings(transactions: &Transactions, last_kill: Step) -> Vec<Finding> {
     let findings = transactions.by_id.iter().filter_map(|(id, state)| {
-        let (transaction, result, remedy) = match (&state.fenced, state.open.as_ref().filter(|_| has_ended)) {
+        let (transaction, result, remedy) = match (&state.fenced, state.open.as_ref()) {
             (Some(fenced), _) => (fenced, "A new producer with that ID aborted it", REMEDY),
             (None, Some(open)) if open.began < last_kill => {
                 let service = open.origin.owner.filter(|owner| owner.instance != COMMAND);

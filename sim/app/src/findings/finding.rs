@@ -8,20 +8,22 @@ use std::ops::Range;
 
 /// The names of the findings about an application.
 pub const FINDINGS: &[&str] = &[
-    "abandoned_transaction",
     "aborted_reads",
     "analysis_incomplete",
+    "changed_output",
     "commit_beyond_fetch",
     "dropped_records",
     "duplicates",
     "lost_records",
     "offsets_outside_transaction",
-    "producer_per_record",
     "reordered_records",
-    "repeated_joins",
     "skipped_records",
-    "stalled_consumer",
 ];
+
+/// The hints that a run shows also if it passes. Each depends on a threshold, which a correct application may
+/// exceed.
+pub const ADVICE: &[&str] =
+    &["abandoned_transaction", "producer_per_record", "repeated_joins", "stalled_consumer"];
 
 /// The findings that prove missing or wrong records. `duplicates` is not one, because an application may
 /// have chosen to deliver at least once.

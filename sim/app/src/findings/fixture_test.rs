@@ -344,7 +344,10 @@ impl Run {
         let needed = self.analysis.needed_logs();
         let logs = self.logs.iter().filter(|(key, _)| needed.contains(key));
         let logs = logs.map(|(key, log)| (key.clone(), Log { batches: log.batches.clone(), ..*log }));
-        self.analysis.findings(&logs.collect(), has_ended)
+        let advice = if has_ended { self.analysis.advice() } else { Vec::new() };
+        let mut all = [self.analysis.findings(&logs.collect(), has_ended), advice].concat();
+        all.sort_by_key(|finding| finding.at);
+        all
     }
 
     /// Stops checking the broker, as in a user's run.

@@ -11,6 +11,7 @@ mod aborted_reads;
 mod account;
 mod batch;
 mod broker;
+mod changed_output;
 mod commit_beyond_fetch;
 mod data_requests;
 mod dropped_records;
@@ -34,7 +35,8 @@ mod table;
 mod topics;
 mod transactions;
 
-pub use finding::{FINDINGS, Finding};
+pub use changed_output::Results;
+pub use finding::{ADVICE, FINDINGS, Finding};
 pub(crate) use hints::Symptoms;
 pub(crate) use log::Log;
 pub(crate) use table::{InjectedFault, Row};
@@ -237,7 +239,7 @@ impl Analysis {
     /// With `has_ended`, a record or marker that is not below the high watermark counts as missing. The
     /// caller therefore waits for replication and for the markers of ended transactions before it reads logs.
     pub fn findings(&self, logs: &BTreeMap<(String, i32), Log>, has_ended: bool) -> Vec<Finding> {
-        let (logs, mut findings) = (self.index(logs, has_ended), repeated_joins::findings(&self.table));
+        let (logs, mut findings) = (self.index(logs, has_ended), Vec::new());
         for (partition, state) in &self.partitions {
             findings.extend(state.history.committed_offsets.findings(partition));
             if let Some(log) = logs.get(partition) {
@@ -253,11 +255,19 @@ impl Analysis {
         }
         findings.extend(dropped_records::findings(&self.partitions, &logs));
         findings.extend(offsets_outside_transaction::findings(&self.partitions, &logs));
-        findings.extend(abandoned_transaction::findings(&self.transactions, self.last_kill, has_ended));
-        findings.extend(self.producer_use.findings());
         findings.extend(self.limits.finding());
         findings.sort_by_key(|finding| finding.at);
         findings
+    }
+
+    /// The [`ADVICE`] at the end of a run.
+    pub fn advice(&self) -> Vec<Finding> {
+        let abandoned = abandoned_transaction::findings(&self.transactions, self.last_kill);
+        abandoned
+            .into_iter()
+            .chain(repeated_joins::findings(&self.table))
+            .chain(self.producer_use.findings())
+            .collect()
     }
 
     /// The history of every record. A row begins where the records of each cause do, and where they end.

@@ -8,10 +8,9 @@ mod deliveries;
 mod processes;
 
 use super::log::Log;
-use super::table::{Action, Entry};
+use super::table::Entry;
 use super::{Analysis, Finding};
-use crate::bridge::COMMAND;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 const MS: u64 = 1_000_000;
@@ -136,12 +135,7 @@ impl Analysis {
 
     /// The number of records in each topic that a service has written, unless the topic deletes some.
     pub fn output_records(&self, logs: &BTreeMap<(String, i32), Log>) -> BTreeMap<String, u64> {
-        let is_output = |it: &&Entry| {
-            matches!(it.action, Action::Sent { .. }) && it.instance.is_some_and(|it| it != COMMAND)
-        };
-        let outputs =
-            self.table.entries.iter().filter(is_output).filter_map(|it| Some(&it.partition.as_ref()?.topic));
-        let (outputs, logs) = (BTreeSet::from_iter(outputs), self.index(logs, true));
+        let (outputs, logs) = (self.output_topics(), self.index(logs, true));
         let count = |topic: &String| {
             let logs = logs.range(super::Partition::all_of(topic)).map(|(_, log)| log);
             Some((

@@ -3,7 +3,7 @@
 use clap::{Args, value_parser};
 use sim_app::fault::{Fault, Kind, MS_MAX};
 use sim_app::plan::Profile;
-use sim_app::{FINDINGS, Finding, Ports, Services, Setup, mix, parse_config};
+use sim_app::{ADVICE, FINDINGS, Finding, Ports, Results, Services, Setup, mix, parse_config};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -54,8 +54,8 @@ pub struct ClusterArguments {
     /// The directory for the report and the input log of a failed run
     #[arg(long, value_name = "DIR", default_value = OUT)]
     pub out: PathBuf,
-    /// Fail a run for any finding, also for duplicates, or if it has tested nothing. Without this option,
-    /// only the findings that prove missing or wrong records fail it
+    /// Fail a run also for duplicates, for an output of a service that differs from that without faults, or
+    /// if it has tested nothing
     #[arg(long)]
     pub strict: bool,
     /// A finding that fails no run, in all topics or in one. FINDING may be `all`. Can be repeated
@@ -92,6 +92,9 @@ pub struct AppArguments {
     /// What the run without faults has shown.
     #[arg(skip)]
     pub profile: Option<Profile>,
+    /// What the services have written in two runs without faults.
+    #[arg(skip)]
+    pub results: Results,
     /// Also kill the command after a fetch or around a commit, and start it again
     #[arg(long, conflicts_with = "faults")]
     pub kill: bool,
@@ -181,7 +184,7 @@ fn parse_user(text: &str) -> Result<(String, String), String> {
 
 fn parse_allowed(text: &str) -> Result<String, String> {
     match text.split(':').next().unwrap_or_default() {
-        name if name == "all" || FINDINGS.contains(&name) => Ok(text.into()),
+        name if name == "all" || FINDINGS.contains(&name) || ADVICE.contains(&name) => Ok(text.into()),
         name => Err(format!("unknown finding {name:?}; expected one of {}, all", FINDINGS.join(", "))),
     }
 }
@@ -263,7 +266,12 @@ impl AppArguments {
         let mut setup = Setup {
             has_command: true,
             services: Services { programs, instances: self.all_instances(), commit_wait_ms },
-            usual: Profile { tests: BTreeMap::new(), progress, ..profile.clone() },
+            usual: Profile {
+                tests: BTreeMap::new(),
+                progress,
+                results: self.results.clone(),
+                ..profile.clone()
+            },
             ..self.cluster.setup(|seed| profile.draw(seed, &kinds, self.outage_ms))
         };
         setup.test_faults = match &self.test {

@@ -3,7 +3,7 @@
 use super::arguments::ClusterArguments;
 use super::process_group;
 use sim_app::fault::Fault;
-use sim_app::{Outcome, TestRun};
+use sim_app::{ADVICE, Finding, Outcome, TestRun};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -72,6 +72,12 @@ impl Ended {
         }
         let finding = findings.iter().find(|it| arguments.rejects(it))?;
         tests.iter().rfind(|test| Some(&test.name) == finding.test.as_ref() && test.began <= finding.at)
+    }
+
+    /// The hints that a run shows although it has passed.
+    pub(super) fn advice(&self, arguments: &ClusterArguments) -> Vec<Finding> {
+        let is_shown = |it: &&Finding| ADVICE.contains(&&*it.name) && !arguments.allows(it);
+        self.outcome.hints.iter().filter(is_shown).cloned().collect()
     }
 
     /// What the run has not done or checked.

@@ -49,7 +49,7 @@ pub(super) fn print_failure(ended: &Ended, arguments: &ClusterArguments, why: &s
     ended.outcome.warnings.iter().for_each(|why| say!("  warning: {why}"));
 }
 
-pub(super) fn print_causes(outcome @ Outcome { findings, violations, .. }: &Outcome) {
+pub(super) fn print_causes(Outcome { findings, hints, violations, .. }: &Outcome) {
     for violation in violations {
         say!("  {} ({}): {}", violation.invariant, violation.checker, violation.what);
     }
@@ -57,8 +57,12 @@ pub(super) fn print_causes(outcome @ Outcome { findings, violations, .. }: &Outc
     if findings.len() > FINDINGS_MAX {
         say!("  and {} more findings", findings.len() - FINDINGS_MAX);
     }
-    for alike in outcome.relevant_hints().chunk_by(|one, next| one.name == next.name) {
-        alike.iter().for_each(|hint| say!("  hint {}: {}", hint.name, hint.what));
+    print_hints(hints);
+}
+
+pub(super) fn print_hints(hints: &[Finding]) {
+    for alike in hints.chunk_by(|one, next| one.name == next.name) {
+        alike.iter().take(FINDINGS_MAX).for_each(|hint| say!("  hint {}: {}", hint.name, hint.what));
         say!("    remedy: {}", alike[0].remedy);
     }
 }

@@ -5,6 +5,7 @@ use super::ended::{Ended, IDLE_SERVICES, NO_CONNECTION};
 use super::junit::TestCases;
 use super::summary::Summary;
 use super::{PRINTED, process_group, report, run, shrink};
+use sim_app::Results;
 use sim_app::plan::Profile;
 use std::time::Duration;
 
@@ -33,6 +34,10 @@ pub fn run(mut arguments: AppArguments) -> Result<(), String> {
         }
         (arguments.profile, passes_without_faults) = (Some(profile), has_passed);
     }
+    let has_faults = is_chosen || arguments.profile.is_some();
+    if arguments.cluster.strict && !arguments.services.is_empty() && has_faults && passes_without_faults {
+        arguments.results = search.usual_results(&arguments)?;
+    }
     let mut failed = 0;
     for count in 1..=runs {
         arguments.cluster.seed = Some(first.unwrap_or(0).wrapping_add(u64::from(count - 1)));
@@ -57,6 +62,19 @@ struct Search {
 }
 
 impl Search {
+    /// The services' output in the topics on which two runs without faults agree.
+    fn usual_results(&mut self, arguments: &AppArguments) -> Result<Results, String> {
+        let mut run = || match self.run(&arguments.with_faults(&[]), true)? {
+            (profile, true) => Ok(profile.results),
+            (_, false) => Err(FAILS_WITHOUT_FAULTS.to_owned()),
+        };
+        let mut results = arguments.profile.as_ref().map_or_else(&mut run, |it| Ok(it.results.clone()))?;
+        if !results.is_empty() {
+            results.keep_agreed(&run()?);
+        }
+        Ok(results)
+    }
+
     /// Returns what the run has shown, and whether it has passed.
     fn run(&mut self, arguments: &AppArguments, is_without_faults: bool) -> Result<(Profile, bool), String> {
         let ended = run::once(arguments, None)?;

@@ -47,6 +47,7 @@ pub fn run(
     match &failure {
         None => {
             ended.outcome.findings.iter().for_each(report::print_finding);
+            report::print_hints(&ended.advice(cluster));
             ended.warnings(cluster).for_each(|why| say!("  warning: {why}"));
             let mut rules = Rules::default();
             rules.add(&ended.outcome);
@@ -77,6 +78,7 @@ fn write_result(
     let result = json!({
         "failure": ended.failure(cluster),
         "findings": Vec::from_iter(findings),
+        "hints": Vec::from_iter(ended.advice(cluster).iter().map(|hint| hint.to_json())),
         "faults": ended.outcome.fault_names,
         "warnings": Vec::from_iter(ended.warnings(cluster)),
         "has_connected": ended.outcome.connections > 0 || !ended.outcome.profile.triggers.is_empty(),

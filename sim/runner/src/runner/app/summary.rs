@@ -17,6 +17,7 @@ pub(super) struct Summary {
     has_ordered_faults: bool,
     injected: BTreeSet<Kind>,
     found: BTreeSet<String>,
+    advised: BTreeSet<String>,
     warnings: BTreeSet<String>,
     /// Whether each test has met a fault.
     tests: BTreeMap<String, bool>,
@@ -24,7 +25,7 @@ pub(super) struct Summary {
 }
 
 impl Summary {
-    /// Prints the run's new warnings, and its findings of a new kind.
+    /// Prints the run's new warnings, and its findings and hints of a new kind.
     pub(super) fn add(&mut self, AppArguments { cluster, test, .. }: &AppArguments, ended: &Ended) {
         let outcome = &ended.outcome;
         self.has_connected |= outcome.connections > 0;
@@ -42,6 +43,9 @@ impl Summary {
         }
         let findings = outcome.findings.iter().filter(|it| !cluster.allows(it));
         findings.filter(|it| self.found.insert(it.name.clone())).for_each(report::print_finding);
+        let mut advice = ended.advice(cluster);
+        advice.retain(|it| self.advised.insert(it.name.clone()));
+        report::print_hints(&advice);
         ended
             .warnings(cluster)
             .filter(|it| self.warnings.insert(it.clone()))

@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Produced;
@@ -41,7 +42,7 @@ public final class Loyalty {
         settings.put("processing.guarantee", "exactly_once_v2");
         settings.put("replication.factor", 3);
         settings.put("state.dir", state.toString());
-        var streams = new KafkaStreams(builder.build(), settings);
+        var streams = new KafkaStreams(builder.build(), new StreamsConfig(ChangedSetting.apply(settings)));
         streams.setUncaughtExceptionHandler(error -> StreamThreadExceptionResponse.REPLACE_THREAD);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(Duration.ofSeconds(20))));
         streams.start();

@@ -90,7 +90,8 @@ public class Payouts {
         }
         var factory = new ConcurrentKafkaListenerContainerFactory<String, String>();
         factory.setConsumerFactory(
-                new DefaultKafkaConsumerFactory<>(settings, StringDeserializer::new, StringDeserializer::new));
+                new DefaultKafkaConsumerFactory<>(
+                        ChangedSetting.apply(settings), StringDeserializer::new, StringDeserializer::new));
         return factory;
     }
 

@@ -30,10 +30,10 @@ public final class Shipping {
                 "group.id", "shipping",
                 "share.acknowledgement.mode", "explicit");
         // A send ends well before the acquisition lock of 30 seconds expires.
-        Map<String, Object> producerSettings = Map.of(
+        Map<String, Object> producerSettings = ChangedSetting.apply(Map.of(
                 "bootstrap.servers", servers,
                 "request.timeout.ms", 5_000,
-                "delivery.timeout.ms", 10_000);
+                "delivery.timeout.ms", 10_000));
         try (var producer = new KafkaProducer<>(producerSettings, new StringSerializer(), new StringSerializer());
                 var consumer = new KafkaShareConsumer<>(
                         consumerSettings, new StringDeserializer(), new StringDeserializer())) {
