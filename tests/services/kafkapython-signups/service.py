@@ -36,7 +36,7 @@ def main() -> None:
             stopping.wait(0.1)
             continue
         sent = [producer.send("signups", key=account.encode(), value=event.encode()) for _, account, event in rows]
-        producer.flush()
+        producer.flush(timeout=20)  # After a batch has expired, kafka-python 3.0.12 sends no further one.
         if FIXED:
             for future in sent:
                 future.get()  # An error ends the process, and the next process sends the rows again.
