@@ -69,6 +69,21 @@ fn a_reset_to_the_end_after_a_kill_is_found() {
 }
 
 #[test]
+fn an_output_that_differs_from_the_runs_without_faults_is_found() {
+    if lacks_kcat() {
+        return;
+    }
+    let service = format!(
+        "echo k:$TIDEMARK_SIM_RESTARTS | kcat -P -b $KAFKA_BOOTSTRAP_SERVERS -t out -K :; \
+         {CONSUMER} -X auto.offset.reset=earliest t"
+    );
+    let options = "app --topic t --topic out --instances 1 --no-shrink --strict --compare \
+                   --fault kill-instance@offset-commit";
+    let output = Simulator::start(options, &["--service", &service, "--", "sh", "-c", PRODUCER]).finish(1);
+    assert_has(&output, &["finding changed_output", "\"k\" ends with another value", "--strict --compare"]);
+}
+
+#[test]
 fn a_service_that_exits_without_a_fault_fails_the_run() {
     let mut simulator = Simulator::start("app --instances 1 --service", &["exit 3", "--", "true"]);
     assert_has(&simulator.finish(1), &["service-1 ended before any fault, with exit status: 3"]);

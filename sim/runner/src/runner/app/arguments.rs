@@ -89,6 +89,9 @@ pub struct AppArguments {
     /// faults]
     #[arg(long, value_name = "MS", requires = "services", value_parser = value_parser!(u64).range(1..=MS_MAX))]
     commit_wait_ms: Option<u64>,
+    /// With --fault too, compare the services' output with that of two runs without faults
+    #[arg(long, requires_all = ["services", "strict"])]
+    pub compare: bool,
     /// What the run without faults has shown.
     #[arg(skip)]
     pub profile: Option<Profile>,
@@ -326,6 +329,7 @@ impl AppArguments {
             (self.pause, "--pause"),
             (it.tls, "--tls"),
             (it.strict, "--strict"),
+            (!self.results.is_empty() && !it.faults.is_empty(), "--compare"),
             (it.invariants, "--invariants"),
             (true, "--"),
         ];

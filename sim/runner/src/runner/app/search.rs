@@ -34,8 +34,8 @@ pub fn run(mut arguments: AppArguments) -> Result<(), String> {
         }
         (arguments.profile, passes_without_faults) = (Some(profile), has_passed);
     }
-    let has_faults = is_chosen || arguments.profile.is_some();
-    if arguments.cluster.strict && !arguments.services.is_empty() && has_faults && passes_without_faults {
+    let compares = arguments.compare || arguments.cluster.strict && arguments.profile.is_some();
+    if compares && !arguments.services.is_empty() && passes_without_faults {
         arguments.results = search.usual_results(&arguments)?;
     }
     let mut failed = 0;
