@@ -243,7 +243,9 @@ impl Records {
             }
             partition.policy.is_released |= change.after.is_none() || self.has_unknown_clients;
             partition.assigned = change.after.iter().flat_map(|it| it.replicas.clone()).collect();
-            partition.is_replicated |= partition.assigned.len() > 1;
+            let factor = partition.assigned.len();
+            partition.is_replicated |= factor > 1;
+            partition.fewest_replicas = Some(partition.fewest_replicas.map_or(factor, |it| it.min(factor)));
             let removed = partition.replicas.iter_mut().filter(|(id, _)| !partition.assigned.contains(id));
             removed.for_each(|(_, replica)| replica.start = Offset::ZERO);
         }

@@ -3,7 +3,7 @@
 use super::catalog::Policy;
 use super::losses::Loss;
 use super::one_log::{HIGH_WATERMARK, REPLICAS};
-use super::records_kept::{ELECTIONS, LOG_START};
+use super::records_kept::{COPIES, ELECTIONS, LOG_START};
 use super::written::{Contents, Tip, Written};
 use super::{Decided, Verdicts};
 use bytes::Bytes;
@@ -22,6 +22,8 @@ pub(super) struct Partition {
     pub(super) assigned: Vec<BrokerId>,
     /// Whether it has ever had several replicas.
     pub(super) is_replicated: bool,
+    /// Its lowest replication factor so far.
+    pub(super) fewest_replicas: Option<usize>,
     /// The epochs whose leaders were neither in sync nor eligible, in a topic that permits that.
     pub(super) unclean_epochs: BTreeSet<LeaderEpoch>,
     pub(super) written: Written,
@@ -247,6 +249,7 @@ impl Partition {
         {
             new.push(batch.tip);
         }
+        new.first().into_iter().for_each(|last| self.require_copies(broker, *last, verdicts));
         for tip in new.into_iter().rev() {
             self.written.last_mut(tip).expect("the log has the batch").committed_at = Some(verdicts.now);
             self.on_committed(tip, verdicts);
@@ -260,6 +263,20 @@ impl Partition {
         if self.written.begins_with(log, self.committed) {
             self.committed = log;
         }
+    }
+
+    /// Requires that enough replicas have a batch at its commit. Otherwise one fault would excuse its loss.
+    fn require_copies(&self, leader: BrokerId, tip: Tip, verdicts: &mut Verdicts) {
+        let batch = self.written.last(tip).expect("the log has the batch");
+        // A replica may have lost the batch since it has told the leader of it.
+        let has_had =
+            |it: &&Replica| self.written.begins_with(it.log, tip) || it.opened_at >= batch.written_at;
+        let copies = self.replicas.values().filter(has_had).count();
+        let needed = self.policy.min_isr.min(self.fewest_replicas.unwrap_or(0));
+        verdicts.require(COPIES, copies >= needed, || {
+            let (name, end) = (&self.name, batch.end());
+            format!("{name}: broker {leader} committed up to offset {end} with {copies} of {needed} copies")
+        });
     }
 
     fn on_committed(&self, tip: Tip, verdicts: &mut Verdicts) {

@@ -7,6 +7,10 @@ pub(super) const ACKNOWLEDGED: Rule = Rule::new(
     "acknowledged",
     "A batch is at its acknowledged offset. With acks=all, or with one replica, it is committed.",
 );
+pub(super) const COPIES: Rule = Rule::new(
+    "copies",
+    "A leader commits a batch only once `min.insync.replicas` replicas, or all, have had it.",
+);
 pub(super) const ELECTIONS: Rule = Rule::new(
     "elections",
     "A leader has every committed batch that no fault has destroyed, unless its topic permits its unclean \
@@ -33,7 +37,7 @@ pub(super) const OBJECTS: Rule = Rule::new(
 pub(crate) struct RecordsKept;
 
 impl Checker for RecordsKept {
-    identify!("records_kept", "I1", [ACKNOWLEDGED, ELECTIONS, LOG_START, GAPS, IN_RANGE, OBJECTS]);
+    identify!("records_kept", "I1", [ACKNOWLEDGED, COPIES, ELECTIONS, LOG_START, GAPS, IN_RANGE, OBJECTS]);
 
     fn see(&mut self, _: &Seen<'_>, context: &Context, report: &mut Report) {
         context.records.report(self.rules(), report);

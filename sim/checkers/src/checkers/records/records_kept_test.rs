@@ -26,6 +26,20 @@ fn leader_has_all_committed_records() {
 }
 
 #[test]
+fn a_commit_needs_the_minimum_of_copies() {
+    let with_factor = |factor| {
+        let mut fixture = Fixture::new();
+        fixture.partition.fewest_replicas = Some(factor);
+        fixture
+    };
+    with_factor(3).commit(&[Plain], &[1, 2]).assert_violations(&[]);
+    with_factor(3).commit(&[Plain], &[1]).assert_violations(&["copies"]);
+    with_factor(1).commit(&[Plain], &[1]).assert_violations(&[]);
+    let lost = with_factor(3).write(&[Plain], &[1, 2]).event(2, recovered(0, 0));
+    lost.event(1, high_watermark(1)).assert_violations(&[]);
+}
+
+#[test]
 fn page_caches_excuse_only_unsynced_records_of_enough_replicas() {
     let lost = |is_durable, brokers: &[i32]| {
         brokers.iter().fold(committed(is_durable), |it, id| it.harm(*id, Harm::PageCache))
