@@ -344,8 +344,8 @@ pub enum Note {
     RestEnds,
 }
 
-/// The reason in a [`Reply::Corrupt`] whose consumer found its position out of range.
-pub const OUT_OF_RANGE: &str = "the position is out of range";
+/// The reason in a [`Reply::Corrupt`] whose consumer found that the log lacks its position.
+pub const OUT_OF_RANGE: &str = "the position is out of range, or was truncated";
 
 /// Maximum number of repeatedly overwritten keys in each partition of a compacted topic.
 const KEYS: u64 = 8;

@@ -2,7 +2,7 @@
 //! from the first record to the last.
 //!
 //! A poll that returns records is recorded afterwards as one operation per partition. These consumers read
-//! only durable topics, which never lose a served record, so a position never has to move back.
+//! only durable topics, and never move a position back. The checker judges each reported truncation.
 
 use super::Client;
 use client::consumer::{ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
@@ -55,12 +55,8 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
                     ConsumeErrorKind::Corrupt(why) => {
                         client.ok(op, Reply::Corrupt { from, why: why.clone() })
                     }
-                    ConsumeErrorKind::OutOfRange => {
+                    ConsumeErrorKind::OutOfRange | ConsumeErrorKind::Truncated { .. } => {
                         client.ok(op, Reply::Corrupt { from, why: OUT_OF_RANGE.to_owned() })
-                    }
-                    ConsumeErrorKind::Truncated { .. } => {
-                        let why = format!("records that the consumer read are missing: {error}");
-                        client.ok(op, Reply::Corrupt { from, why });
                     }
                     ConsumeErrorKind::Recreated
                     | ConsumeErrorKind::NoTopic
@@ -70,7 +66,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
                 if error.trouble == ConsumeErrorKind::Recreated {
                     next.remove(&(error.topic.clone(), error.partition));
                 }
-                // Resume from the previous position, because no record that was read may be missing.
+                // The new assignment has no leader epoch, so it continues in a truncated log.
                 let from = next.get(&(error.topic.clone(), error.partition)).copied().unwrap_or(0);
                 consumer.assign(&error.topic, error.partition, Start::At(from));
             }

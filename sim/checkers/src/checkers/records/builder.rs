@@ -14,10 +14,11 @@ use protocol::messages::fetch::{FetchPartition, PartitionData};
 use records::batch::{BatchBuilder, BatchHeader};
 use runtime::Event;
 
-/// One batch with one record.
+/// One batch. All but a pair have one record.
 #[derive(Clone, Copy)]
 pub(crate) enum Write {
     Plain,
+    Pair,
     Value(&'static str),
     Tombstone(&'static str),
     /// With its producer and its sequence.
@@ -40,7 +41,7 @@ pub(crate) fn batch(write: Write, offset: i64, epoch: i32) -> Bytes {
     let builder = BatchBuilder::new(Offset(offset), LeaderEpoch(epoch));
     let of = |builder: BatchBuilder, id, sequence| builder.producer(ProducerId(id), 0, sequence);
     let (mut builder, producer, key) = match write {
-        Write::Plain => (builder, 0, None),
+        Write::Plain | Write::Pair => (builder, 0, None),
         Write::Value(key) | Write::Tombstone(key) => (builder, 0, Some(key.as_bytes().to_vec())),
         Write::Idempotent(id, sequence) => (of(builder, id, sequence), id, None),
         Write::Transactional(id) => {
@@ -52,6 +53,9 @@ pub(crate) fn batch(write: Write, offset: i64, epoch: i32) -> Bytes {
     };
     let value = Some(format!("{producer}/{offset}")).filter(|_| !matches!(write, Write::Tombstone(_)));
     builder.push(Timestamp(10 * offset), key.as_deref(), value.as_ref().map(String::as_bytes));
+    if matches!(write, Write::Pair) {
+        builder.push(Timestamp(10 * offset + 10), None, Some(format!("0/{}", offset + 1).as_bytes()));
+    }
     builder.build()
 }
 

@@ -92,7 +92,8 @@ impl Partition {
             return Ok(());
         }
         verdicts.evaluated.push(LOOKUPS);
-        let is_wrong = |batch: &&Batch| match batch.base().0 < end {
+        // An epoch begins at the log start offset at the earliest, which may be inside a batch.
+        let is_wrong = |batch: &&Batch| match batch.base().max(self.deleted_below).0 < end {
             true => batch.epoch().0 > epoch,
             false => batch.epoch().0 <= target && batch.was_committed_by(began),
         };

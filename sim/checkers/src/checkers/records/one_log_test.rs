@@ -1,6 +1,6 @@
 //! Tests that the model reports the replicas and the responses that differ from the written log.
 
-use super::super::builder::Write::{Idempotent, Marker, Plain, Transactional};
+use super::super::builder::Write::{Idempotent, Marker, Pair, Plain, Transactional};
 use super::super::builder::{Fixture, Write, batch};
 use super::super::written::Contents;
 use crate::checkers::support::history_builder::{T0, high_watermark};
@@ -97,6 +97,16 @@ fn list_offsets_agrees_with_the_log() {
         }
     }
     listed(20, -1).assert_violations(&["lookups"]);
+}
+
+#[test]
+fn epoch_may_end_at_a_log_start_inside_a_batch() {
+    let mut fixture = Fixture::new().commit(&[Plain], ALL).elect(2, 1).commit(&[Pair], ALL);
+    fixture.partition.deleted_below = Offset(2);
+    let found = EpochEndOffset { leader_epoch: 0, end_offset: 2, ..Default::default() };
+    fixture
+        .check(|it, _, verdicts| it.check_epoch_end((it.committed, verdicts.now), 0, &found, verdicts))
+        .assert_violations(&[]);
 }
 
 #[test]
