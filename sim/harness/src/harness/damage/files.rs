@@ -25,6 +25,8 @@ pub(super) struct Target {
     contents: Bytes,
     /// The offsets of the segment that the file belongs to, or all offsets.
     offsets: Range<i64>,
+    /// Whether the segment list has that segment.
+    is_listed: bool,
 }
 
 /// The files of one kind, in order. With a backup, those of its files that the disk no longer has unchanged.
@@ -53,10 +55,16 @@ fn list_on(index: usize, disk: &Snapshot, backup: Option<&Snapshot>, kind: Damag
             path: path.into(),
             file: kind,
             contents,
+            is_listed: is_listed(disk, dir, offsets.start),
             offsets,
         })
     };
     source.files().filter_map(target).collect()
+}
+
+fn is_listed(disk: &Snapshot, dir: &str, base: i64) -> bool {
+    let list = disk.read(&Path::new(dir).join("segment-list.deleted")).unwrap_or_default();
+    String::from_utf8_lossy(&list).contains(&format!("segment {base} "))
 }
 
 /// The end offset of the log in `dir`, whose last segment must be intact.
@@ -115,7 +123,9 @@ impl Target {
     /// What its damage does to a replica.
     pub(super) fn harm(&self) -> Harm {
         Harm::Damaged(match self.file {
-            DamagedFile::ClosedSegment | DamagedFile::ActiveSegment => self.offsets.clone(),
+            DamagedFile::ClosedSegment if self.is_listed => self.offsets.clone(),
+            // A start reads the segments that are not listed, and gives up the log from a defect on.
+            DamagedFile::ClosedSegment | DamagedFile::ActiveSegment => self.offsets.start..i64::MAX,
             DamagedFile::Index | DamagedFile::Checkpoint => 0..0,
             _ => 0..i64::MAX,
         })
