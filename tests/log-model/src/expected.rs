@@ -46,6 +46,8 @@ pub(crate) struct Unfinished {
     pub(crate) reset: Option<Offset>,
     /// The segments below it may be deleted.
     pub(crate) removal: Offset,
+    /// The base offset of a segment that has replaced an empty one at `removal`.
+    pub(crate) replacement: Offset,
     /// The batches before a swap.
     pub(crate) swap: Option<Vec<Batch>>,
 }
@@ -140,8 +142,8 @@ impl Expected {
 
     /// Checks that a crash may have left `found` in segments that span `offsets`, and adopts them.
     pub(crate) fn recover(&mut self, found: &[Batch], offsets: Range<Offset>, boot: u64) -> Outcome {
-        let Unfinished { appends, removal, swap, .. } = std::mem::take(&mut self.unfinished);
-        let allowed = self.first_base..=self.first_base.max(removal);
+        let Unfinished { appends, removal, replacement, swap, .. } = std::mem::take(&mut self.unfinished);
+        let allowed = self.first_base..=self.first_base.max(removal).max(replacement);
         ensure!(
             allowed.contains(&offsets.start),
             "the segments span {offsets:?}, but must begin in {allowed:?}"

@@ -91,6 +91,10 @@ impl Partition {
         if rolls && self.expected.batches.is_empty() {
             self.expected.first_base = new_base;
         }
+        let is_next_first = self.expected.first_base < base && self.expected.unfinished.removal == base;
+        if rolls && is_next_first && self.expected.from(base).is_empty() {
+            self.expected.unfinished.replacement = new_base;
+        }
         if self.expected.from(self.log.active_base()).is_empty() {
             self.active = ActiveSegment { first_append: None, has_regular_indexes: true };
         }

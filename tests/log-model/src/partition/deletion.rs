@@ -158,6 +158,8 @@ impl Partition {
     fn check_removal(&mut self) -> Outcome {
         if self.expected.unfinished.removal > self.expected.first_base {
             self.expected.remove_segments_below(self.expected.unfinished.removal);
+            let replacement = std::mem::take(&mut self.expected.unfinished.replacement);
+            self.expected.first_base = self.expected.first_base.max(replacement);
         }
         self.check_content()
     }
