@@ -17,7 +17,12 @@ fn mutant(id: &str) -> Mutant {
 }
 
 fn killed(seeds: &str, regression: Option<bool>) -> MutantResult {
-    MutantResult::Killed { seed: 7, seeds: seeds.to_string(), regression }
+    MutantResult::Killed {
+        seed: 7,
+        seeds: seeds.to_string(),
+        others: ["order".to_string()].into(),
+        regression,
+    }
 }
 
 #[test]
@@ -27,7 +32,7 @@ fn result_replaces_only_its_own_row() {
     let table = with_row("", &all, &all[1], &killed("3", None));
     let table = with_row(&table, &all, &all[0], &killed("8", Some(true)));
     let table = with_row(&table, &all, &all[1], &MutantResult::Survived("5 seeds".to_string()));
-    let a = format!("| a | own | storm | acked | 8 | detects it {sum} |");
+    let a = format!("| a | own | storm | acked with order | 8 | detects it {sum} |");
     let b = format!("| b | own | storm | acked | SURVIVED: 5 seeds |  {sum} |");
     assert_eq!(table, format!("{HEAD}{a}\n{b}\n"));
     let without_b = with_row(&table, &all[..1], &all[0], &killed("8", Some(true)));

@@ -4,6 +4,7 @@ use super::binaries::{Binaries, Simulator};
 use super::file::{self, Keys, Mutant, TARGETED_SET};
 use super::{Options, results, select};
 use crate::{Outcome, cargo};
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Output;
@@ -14,6 +15,8 @@ pub(super) enum MutantResult {
         seed: u64,
         /// The number of seeds needed.
         seeds: String,
+        /// The other checkers that have failed in those seeds.
+        others: BTreeSet<String>,
         /// Whether the regression scenario of the same name detects the mutant, if there is one.
         regression: Option<bool>,
     },
@@ -26,7 +29,7 @@ pub(super) enum MutantResult {
 impl std::fmt::Display for MutantResult {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            MutantResult::Killed { seed, seeds, regression } => {
+            MutantResult::Killed { seed, seeds, regression, .. } => {
                 write!(f, "killed by seed {seed}, after {seeds} seeds")?;
                 match regression {
                     Some(true) => f.write_str("; its regression scenario detects it"),
@@ -88,8 +91,8 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
 impl Runs<'_> {
     fn run_one(&self, mutant: &Mutant, simulator: Simulator<'_>) -> Result<MutantResult, String> {
         let folder = self.folder.join(&mutant.id);
-        let (seed, seeds) = match search_seeds(mutant, simulator, 0..mutant.seeds_max, &folder)? {
-            MutantResult::Killed { seed, seeds, .. } => (seed, seeds),
+        let (seed, seeds, others) = match search_seeds(mutant, simulator, 0..mutant.seeds_max, &folder)? {
+            MutantResult::Killed { seed, seeds, others, .. } => (seed, seeds, others),
             result => return Ok(result),
         };
         let control = search_seeds(mutant, self.without_mutant, seed..seed + 1, &folder.join("control"))?;
@@ -99,7 +102,7 @@ impl Runs<'_> {
         }
         let path = self.regressions.join(format!("{}.json", mutant.id));
         let regression = path.is_file().then(|| detects(mutant, simulator, &path));
-        Ok(MutantResult::Killed { seed, seeds, regression: regression.transpose()? })
+        Ok(MutantResult::Killed { seed, seeds, others, regression: regression.transpose()? })
     }
 }
 
@@ -141,6 +144,12 @@ fn stdout(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
+/// The checker in a violation's line, such as `  I1 (records_kept) at 1.5: …`.
+fn checker(line: &str) -> Option<&str> {
+    let (_, name) = line.strip_prefix("  ")?.split_once(") at ")?.0.split_once(" (")?;
+    Some(name)
+}
+
 /// Parses the simulator's result.
 fn parse_result(text: &str, mutant: &Mutant) -> MutantResult {
     let killed = text.lines().find_map(|line| line.strip_prefix("KILLED by seed "));
@@ -148,7 +157,9 @@ fn parse_result(text: &str, mutant: &Mutant) -> MutantResult {
         && let Ok(seed) = seed.parse()
     {
         let seeds = seeds.trim_end_matches(" seeds").to_string();
-        return MutantResult::Killed { seed, seeds, regression: None };
+        let others = text.lines().filter_map(checker).filter(|it| *it != mutant.invariant);
+        let others = others.map(str::to_owned).collect();
+        return MutantResult::Killed { seed, seeds, others, regression: None };
     }
     let other = text.lines().find(|line| line.starts_with("  ") && line.contains('('));
     let other =

@@ -32,3 +32,12 @@ fn mutant_is_killed_only_if_it_causes_the_failure_of_its_checker() {
     std::fs::write(folder.path().join("bug.json"), "").unwrap();
     assert_eq!(result("bug", "swarm"), "killed by seed 2, after 3 seeds; its regression scenario detects it");
 }
+
+#[test]
+fn result_has_the_other_checkers_that_failed() {
+    let keys = "not_applicable = ''\ninvariant = 'acked'\nscenario = 's'\nseeds_max = 5";
+    let text = "FAILED s seed 0\n  I2 (order) at 1.0: a (b) at c\n  replay: x\nFAILED s seed 1\n  \
+                I1 (acked) at 2.0: lost\nKILLED by seed 1 after 2 seeds";
+    let result = parse_result(text, &file::parse("bug", keys, Keys::Targeted).unwrap());
+    assert!(matches!(result, MutantResult::Killed { others, .. } if others == ["order".to_string()].into()));
+}
