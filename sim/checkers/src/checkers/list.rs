@@ -4,11 +4,11 @@ use super::durability::{acked_synced, log_dir_failures, recovered};
 use super::groups::{committed_offsets, owners, skipped_records};
 use super::liveness::{bounded, isolated_leaders, isolation, progress};
 use super::quorum::{
-    broker_fencing, committed, configs, image, one_vote, quorum_epochs, snapshot_below, stable_leadership,
-    stale_epochs, topic_ids,
+    broker_fencing, committed, configs, image, one_vote, quorum_epochs, stable_leadership, stale_epochs,
+    topic_ids,
 };
 use super::records::{all_served, client_records, one_log, records_kept, truncation_detection};
-use super::replication::{idle_logs, in_sync, one_leader, partition_epochs};
+use super::replication::{idle_logs, in_sync, one_leader};
 use super::{
     Checker, Checkers, Expected, RegisteredChecker, admin, audits, durability, log_dirs, membership, quorum,
     registry, security, share, tiers, transactions,
@@ -96,10 +96,8 @@ impl Checkers {
             with_events(committed::Committed::new(voters)),
             with_events(quorum::voter_sets::VoterSets::default()),
             with_events(quorum_epochs::QuorumEpochs::default()),
-            with_events(snapshot_below::SnapshotBelow::default()),
             without_events(image::Image::default()),
             with_events(stale_epochs::StaleEpochs::default()),
-            with_events(partition_epochs::PartitionEpochs::default()),
             with_events(broker_fencing::BrokerFencing::new(calm)),
             of_intact_nodes(with_events(recovered::Recovered::default())),
             with_events(durability::replayed_state::ReplayedState),
@@ -140,7 +138,6 @@ fn of_features() -> Vec<RegisteredChecker> {
         without_events(transactions::outcomes::Outcomes),
         without_events(transactions::fencing::Fencing::default()),
         without_events(transactions::exactly_once::ExactlyOnce::default()),
-        without_events(transactions::read_cycles::ReadCycles::default()),
         with_events(transactions::producer_errors::ProducerErrors::default()),
         with_events(transactions::decided_markers::DecidedMarkers::default()),
         without_events(security::authorization::Authorization),

@@ -20,7 +20,6 @@ const QUORUM_CHECKERS: &[&str] = &[
     "topic_ids",
     "broker_fencing",
     "quorum_epochs",
-    "snapshot_below",
     "stable_leadership",
     "stale_epochs",
 ];

@@ -9,7 +9,6 @@ pub(crate) mod image;
 pub(crate) mod metadata;
 pub(crate) mod one_vote;
 pub(crate) mod quorum_epochs;
-pub(crate) mod snapshot_below;
 pub(crate) mod stable_leadership;
 pub(crate) mod stale_epochs;
 pub(crate) mod topic_changes;

@@ -6,8 +6,7 @@
 //!   current registration. Broker epochs increase.
 //!
 //! The checker cannot detect a controller that accepts an old incarnation's heartbeat as current, because the
-//! resulting record has the current epoch. `partition_epochs` checks the same invariant for partition
-//! leaders, and `sequences` for producers.
+//! resulting record has the current epoch. `one_log` checks the epochs of partitions and producers.
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;

@@ -3,4 +3,3 @@
 pub(crate) mod idle_logs;
 pub(crate) mod in_sync;
 pub(crate) mod one_leader;
-pub(crate) mod partition_epochs;

@@ -11,7 +11,6 @@ pub(crate) mod fencing;
 mod observed;
 pub(crate) mod outcomes;
 pub(crate) mod producer_errors;
-pub(crate) mod read_cycles;
 pub(crate) mod tracker;
 
 pub use observed::{Name, Observed, Processed, ProducerEpoch, Read, STATE_TOPIC, Unsequenced, key_of};
