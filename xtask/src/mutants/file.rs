@@ -8,8 +8,14 @@ pub(crate) const TARGETED_SET: &str = "scenarios/mutants";
 /// The mutants that name neither.
 pub(crate) const BLIND_SET: &str = "scenarios/blind";
 /// All sets of such mutants. Each has a score of its own.
-pub(crate) const BLIND_SETS: [&str; 5] =
-    [BLIND_SET, "scenarios/unseen", "scenarios/unseen-2", "scenarios/unseen-3", "scenarios/tiered"];
+pub(crate) const BLIND_SETS: [&str; 6] = [
+    BLIND_SET,
+    "scenarios/unseen",
+    "scenarios/unseen-2",
+    "scenarios/unseen-3",
+    "scenarios/unseen-4",
+    "scenarios/tiered",
+];
 /// The start of a scenario name that selects a machine of `sim/cores`.
 pub(crate) const CORE_PREFIX: &str = "core.";
 
