@@ -34,6 +34,8 @@ pub(super) struct Ledger(Mutex<Done>);
 struct Done {
     descriptions: Vec<String>,
     files: Vec<Changed>,
+    /// The intact copies that the operator has, each with its broker.
+    backups: Vec<(i32, files::Backup)>,
     /// The only node that may lose metadata.
     dispensable: Option<i32>,
     /// The directory of a log whose replicas all lack one batch.

@@ -122,8 +122,8 @@ impl Partition {
         self.lost_from.is_some() || !self.unclean_epochs.is_empty()
     }
 
-    /// Whether another replica has an intact copy of the committed records that this harm would reach. With
-    /// `also_later`, every record that the partition commits afterwards must get one too.
+    /// Whether another replica has an intact copy of the records that the partition needs after this harm.
+    /// With `also_later`, every record that the partition commits afterwards must get one too.
     pub(super) fn survives(&self, broker: BrokerId, harm: &Harm, also_later: bool) -> bool {
         let Some(own) = self.replicas.get(&broker).filter(|it| !it.is_removed) else { return true };
         // A compacted log is repaired from one replica whose cleaned segments are all intact.
@@ -131,6 +131,8 @@ impl Partition {
             if self.policy.is_compacted && harm.is_local() { &Harm::Damaged(0..i64::MAX) } else { harm };
         let needed = match harm {
             Harm::Damaged(offsets) if harm.is_local() => self.written.cut(own.log, Offset(offsets.end)),
+            // A leader cannot give up a damaged record that it has not committed yet.
+            Harm::Damaged(_) if self.written.begins_with(own.log, self.committed) => own.log,
             _ => self.committed,
         };
         let has_records = |(id, other): (&BrokerId, &Replica)| {
@@ -140,8 +142,8 @@ impl Partition {
         };
         let mut others = self.replicas.iter().filter(|(id, _)| **id != broker);
         let is_sudden = harm.is_local() || *harm == Harm::Removed;
-        self.written.begins_with(self.committed, needed)
-            && (!harm.is_local() || own.synced >= self.written.end(needed))
+        (!harm.is_local()
+            || self.written.begins_with(self.committed, needed) && own.synced >= self.written.end(needed))
             && (is_sudden || !also_later || self.policy.min_isr > 1)
             && others.clone().all(|(_, other)| other.losses.iter().all(|loss| !loss.harm.overlaps(harm)))
             && others.any(has_records)

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 const PAGE: usize = 4096;
 
 /// A file that can be damaged.
+#[derive(Clone)]
 pub(super) struct Target {
     /// The position of its disk.
     pub(super) disk: usize,
@@ -27,6 +28,27 @@ pub(super) struct Target {
     offsets: Range<i64>,
     /// Whether the segment list has that segment.
     is_listed: bool,
+}
+
+/// A closed segment before and after its damage.
+pub(super) struct Backup {
+    pub(super) target: Target,
+    damaged: Option<Bytes>,
+}
+
+impl Backup {
+    /// Call it after the damage.
+    pub(super) fn of(target: Target, disk: &DiskControl) -> Backup {
+        Backup { damaged: disk.live().read(&target.path), target }
+    }
+
+    /// Restores the segment, unless its broker has repaired or removed it.
+    pub(super) fn restore(&self, disk: &DiskControl) {
+        let (live, Target { dir, path, offsets, contents, .. }) = (disk.live(), &self.target);
+        if is_listed(&live, dir, offsets.start) && live.read(path) == self.damaged {
+            disk.overwrite(path, contents.clone());
+        }
+    }
 }
 
 /// The files of one kind, in order. With a backup, those of its files that the disk no longer has unchanged.

@@ -1,6 +1,6 @@
 //! Injects the faults that destroy fsynced data, once the model of the records permits them.
 
-use super::files::{self, Target};
+use super::files::{self, Backup, Target};
 use super::{Changed, Ledger};
 use crate::harness::{Broker, LogCommand, Run};
 use crate::recorder::Recorder;
@@ -250,6 +250,10 @@ impl Injector {
         }
         let what = target.damage(&broker.disks[target.disk], change, stream);
         self.record(broker, target, change, what);
+        if target.file == DamagedFile::ClosedSegment && change != Change::Restore {
+            let backup = Backup::of(target.clone(), &broker.disks[target.disk]);
+            self.ledger.lock().backups.push((broker.id, backup));
+        }
     }
 
     fn record(&self, broker: &Broker, target: &Target, change: Change, what: String) {

@@ -24,15 +24,37 @@ impl Run {
             return;
         }
         let last_copies = self.kept.damage.lock().last_copies.as_ref().map(|(dir, _)| dir.clone());
+        let dirs = Vec::from_iter(leaderless.iter().map(|(topic, index)| format!("{topic}-{index}")));
         if let Some(dir) = last_copies
-            && (leaderless.iter().any(|(topic, index)| dir == format!("{topic}-{index}"))
+            && (dirs.contains(&dir)
                 || self.as_client("operator", move |it| replica_reader::needs_salvage(it, dir)).await)
         {
             self.salvage().await;
-        } else if !leaderless.is_empty() {
+        } else if !leaderless.is_empty() && !self.restore_segments(&dirs).await {
             self.world.note(format!("the operator requests unclean elections for {leaderless:?}"));
             self.as_client("operator", move |it| replica_reader::elect_uncleanly(it, leaderless)).await;
         }
+    }
+
+    /// Takes the step of "Choose a copy" that precedes an unclean election. A start that needs a damaged
+    /// segment leaves the whole log closed, with records that no other replica may have. Returns whether the
+    /// operator had a copy.
+    async fn restore_segments(&self, dirs: &[String]) -> bool {
+        let backups = Vec::from_iter(
+            self.kept.damage.lock().backups.extract_if(.., |(_, it)| dirs.contains(&it.target.dir)),
+        );
+        for broker in self.brokers.iter().filter(|it| backups.iter().any(|(id, _)| *id == it.id)) {
+            self.world.note(format!("the operator restores the segments of {dirs:?} on b{}", broker.id));
+            broker.stopped().await;
+            // A file may have been damaged twice.
+            let own = backups.iter().rev().filter(|(id, _)| *id == broker.id);
+            own.for_each(|(_, it)| it.restore(&broker.disks[it.target.disk]));
+            broker.start();
+        }
+        if !backups.is_empty() {
+            self.world.sleep(OPERATOR_DELAY).await;
+        }
+        !backups.is_empty()
     }
 
     /// Follows the manual's "Salvage".
