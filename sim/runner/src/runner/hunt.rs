@@ -54,7 +54,7 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
         arguments.from.unwrap_or_else(|| if arguments.shard.is_some() { 0 } else { seed_from_clock() });
     let shard = arguments.shard.unwrap_or((0, 1));
     let sources = Sources::select(arguments, &Corpus::of_project()?, from)?;
-    let weights: Vec<f64> = sources.shares.iter().map(|share| share.weight).collect();
+    let weights = Vec::from_iter(sources.shares.iter().map(|share| (share.weight, share.source.kind())));
     let jobs = arguments.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from);
     let results_path = arguments.results.clone().unwrap_or_else(|| arguments.keep.join("results.jsonl"));
     let known = KnownCauses::of_project()?;

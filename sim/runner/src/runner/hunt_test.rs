@@ -4,6 +4,7 @@ use super::*;
 use crate::runner::arguments;
 use crate::runner::known::tests::{known, listed, run as result, scenario};
 use crate::runner::one::panicked;
+use crate::runner::schedule::Kind;
 use clap::Parser;
 use sim_checkers::checkers::Violation;
 
@@ -13,7 +14,8 @@ fn with_hunt(test: impl FnOnce(&mut Hunt<'_>)) -> String {
     let command = arguments::Command::parse_from(["sim", "hunt", "--keep", dir.path().to_str().unwrap()]);
     let arguments::Command::Hunt(arguments) = command else { panic!("{command:?}") };
     let (path, known) = (dir.path().join("results.jsonl"), known());
-    let (schedule, results) = (Schedule::new(&[1.0], 0, (0, 1)), ResultsFile::create(&path).unwrap());
+    let (schedule, results) =
+        (Schedule::new(&[(1.0, Kind::Named)], 0, (0, 1)), ResultsFile::create(&path).unwrap());
     test(&mut Hunt::new(&arguments, schedule, results, &known));
     std::fs::read_to_string(path).unwrap()
 }

@@ -11,12 +11,21 @@ pub(super) struct Schedule {
     sources: Vec<Share>,
     /// The distance between the seeds of one source: the number of shards.
     step: u64,
-    /// The total time and the number of the sources' first runs, including an assumed one.
-    first_runs: (u64, u64),
+    /// For each kind: the total time and the number of its sources' first runs, including an assumed one.
+    first_runs: [(u64, u64); 3],
+}
+
+/// Sources whose runs take a similar time.
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    Core,
+    Named,
+    Swarm,
 }
 
 struct Share {
     weight: f64,
+    kind: Kind,
     cpu_nanos: u64,
     next_seed: u64,
     has_run: bool,
@@ -24,15 +33,15 @@ struct Share {
 
 impl Schedule {
     /// Creates the schedule of shard `index` of `count`, for sources with these weights.
-    pub(super) fn new(weights: &[f64], from: u64, (index, count): (u64, u64)) -> Schedule {
+    pub(super) fn new(weights: &[(f64, Kind)], from: u64, (index, count): (u64, u64)) -> Schedule {
         let next_seed = from.wrapping_add(index);
         Schedule {
             sources: weights
                 .iter()
-                .map(|&weight| Share { weight, cpu_nanos: 0, next_seed, has_run: false })
+                .map(|&(weight, kind)| Share { weight, kind, cpu_nanos: 0, next_seed, has_run: false })
                 .collect(),
             step: count,
-            first_runs: (ASSUMED_NANOS, 1),
+            first_runs: [(ASSUMED_NANOS, 1); 3],
         }
     }
 
@@ -40,9 +49,10 @@ impl Schedule {
     pub(super) fn next(&mut self) -> (usize, u64) {
         // The offset spreads the first runs of the light sources evenly between those of a heavy one. If it
         // were less than such a run takes, they would together get more than their share of a short hunt.
-        let (count, first_nanos) = (self.sources.len() as u64, self.first_runs.0 / self.first_runs.1);
+        let (count, first_nanos) =
+            (self.sources.len() as u64, self.first_runs.map(|(nanos, runs)| nanos / runs));
         let due = |(index, share): &(usize, &mut Share)| {
-            (share.cpu_nanos + first_nanos * *index as u64 / count) as f64 / share.weight
+            (share.cpu_nanos + first_nanos[share.kind as usize] * *index as u64 / count) as f64 / share.weight
         };
         let all = self.sources.iter_mut().enumerate();
         let (index, share) = all.min_by(|a, b| due(a).total_cmp(&due(b))).expect("a hunt has a source");
@@ -58,7 +68,8 @@ impl Schedule {
         // The clock has a resolution of 10 ms, and a crashed worker reports no time.
         share.cpu_nanos = share.cpu_nanos - ASSUMED_NANOS + cpu_nanos.max(10_000_000);
         if !std::mem::replace(&mut share.has_run, true) {
-            self.first_runs = (self.first_runs.0 + cpu_nanos, self.first_runs.1 + 1);
+            let (nanos, runs) = &mut self.first_runs[share.kind as usize];
+            (*nanos, *runs) = (*nanos + cpu_nanos, *runs + 1);
         }
     }
 }

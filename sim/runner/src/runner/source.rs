@@ -3,6 +3,7 @@
 
 use super::cores::Core;
 use super::input::Input;
+use super::schedule::Kind;
 use super::{checkout, distribution, scenarios_dir};
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
@@ -61,6 +62,15 @@ impl Source {
             Source::Swarm(_) => SWARM,
             Source::Core(core) => core.name(),
             Source::Variation { name, .. } => name,
+        }
+    }
+
+    pub(super) fn kind(&self) -> Kind {
+        match self {
+            Source::Named(_) => Kind::Named,
+            Source::Swarm(_) => Kind::Swarm,
+            Source::Core(_) => Kind::Core,
+            Source::Variation { original, .. } => original.kind(),
         }
     }
 

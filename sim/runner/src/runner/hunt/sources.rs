@@ -19,7 +19,7 @@ pub(super) type Drawn = (Input, Vec<String>);
 /// A share of the processor time.
 pub(super) struct Share {
     pub(super) weight: f64,
-    source: Source,
+    pub(super) source: Source,
     /// The seed of a stored run. Without it, the share has the new seeds of its source.
     stored: Option<u64>,
 }
