@@ -7,6 +7,7 @@ use super::support::leaders::{Leaders, Leadership};
 use super::support::placement::Placement;
 use super::tiers::copies::Copies;
 use super::transactions::tracker::Tracker;
+use crate::time::{Duration, MILLISECOND};
 use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,6 +44,16 @@ impl Context {
     /// Time of the current observation.
     pub(crate) fn now(&self) -> Instant {
         Instant(self.now)
+    }
+
+    /// The most that a broker's timer has counted since `time`.
+    pub(crate) fn timer_age(&self, time: Instant) -> Duration {
+        self.now() + MILLISECOND - time + self.conditions.faults.timer_error(time, self.now())
+    }
+
+    /// The most time that has passed since `time` by the brokers' wall clocks.
+    pub(crate) fn wall_clock_age(&self, time: Instant) -> Duration {
+        self.now() + MILLISECOND - time + self.conditions.faults.wall_clock_error(time, self.now())
     }
 
     /// Whether a topic is durable. Topics that the history did not create are assumed to be.

@@ -114,6 +114,13 @@ pub enum Seen<'a> {
         /// The files that differ.
         inconsistent: &'a [InconsistentFile],
     },
+    /// `tidemark log verify` has read the disks of a broker that is down.
+    Verified {
+        /// Broker ID.
+        broker: BrokerId,
+        /// The first corruption that it has found.
+        error: Option<&'a str>,
+    },
     /// A broker has just removed, renamed or truncated a file of a log.
     FileRemoved {
         /// Broker ID.
@@ -154,6 +161,7 @@ impl Seen<'_> {
             Seen::Event { broker, .. }
             | Seen::Replayed { broker, .. }
             | Seen::Scrubbed { broker, .. }
+            | Seen::Verified { broker, .. }
             | Seen::FileRemoved { broker, .. }
             | Seen::FilesCompared(broker, _) => Some(broker),
             _ => None,

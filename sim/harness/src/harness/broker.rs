@@ -47,12 +47,14 @@ pub struct BrokerSpec {
     pub log_commands: Vec<LogCommand>,
 }
 
-/// A call of `tidemark log salvage --execute` for the log with this directory.
+/// A call of `tidemark log`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogCommand {
-    /// With `--last-copy`.
+    /// `verify`, which fails if a log is corrupt.
+    Verify,
+    /// `salvage --execute --last-copy` for the log with this directory.
     Salvage(String),
-    /// With `--discard`.
+    /// `salvage --execute --discard`.
     Discard(String),
 }
 
@@ -130,6 +132,8 @@ struct State {
     formats_replacement: bool,
     /// What the operator runs before the next start.
     log_commands: Vec<LogCommand>,
+    /// Whether the last process was a broker.
+    has_served: bool,
     stop: Option<watch::Sender<bool>>,
 }
 
@@ -372,8 +376,13 @@ impl Broker {
     /// Schedules the restart of a process that has ended.
     fn schedule_restart(&self) {
         let now = self.inner.world.now();
+        let verifies =
+            self.inner.recorder.is_armed() && self.inner.recorder.conditions(|it| it.settings.verify_logs);
         let mut state = self.lock();
         state.stop = None;
+        if std::mem::take(&mut state.has_served) && verifies && state.log_commands.is_empty() {
+            state.log_commands.push(LogCommand::Verify);
+        }
         let down_ms = state.down_ms.take().unwrap_or(RESTART_MS);
         // Keep `None` and future times, which were set by the fault that stopped the process.
         if state.up_at.is_some_and(|at| at <= now && self.node.incarnation() > 0) {
@@ -398,6 +407,10 @@ impl Broker {
         let (mut spec, main, broker) = (spec.clone(), main.clone(), self.clone());
         spec.configs.extend(self.lock().overrides.iter().map(|&(key, value)| (key.into(), value.into())));
         spec.log_commands = self.lock().log_commands.clone();
+        // It has a process of its own, because its error is a result.
+        let verifies = spec.log_commands.first() == Some(&LogCommand::Verify);
+        spec.log_commands.truncate(if verifies { 1 } else { usize::MAX });
+        self.lock().has_served = spec.log_commands.is_empty();
         spec.format = self.format(spec.format);
         self.mount_disks(spec.format.is_some());
         self.node.boot(move |runtime| async move {
@@ -405,6 +418,10 @@ impl Broker {
             let result = main(runtime, spec, Stop(stop_requested)).await;
             // After a kill, the next process repeats them.
             broker.lock().log_commands.drain(..commands);
+            if verifies {
+                broker.lock().down_ms.get_or_insert(0);
+                return broker.inner.recorder.verified(BrokerId(broker.id), result.err().as_deref());
+            }
             let failed_starts = broker.lock().failed_starts;
             broker.lock().failed_starts = if result.is_err() { failed_starts + 1 } else { 0 };
             if let Err(why) = result {

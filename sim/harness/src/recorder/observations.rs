@@ -20,6 +20,11 @@ impl Recorder {
         self.observe(&Seen::Scrubbed { broker, inconsistent });
     }
 
+    /// Reports the result of `tidemark log verify`.
+    pub(crate) fn verified(&self, broker: BrokerId, error: Option<&str>) {
+        self.observe(&Seen::Verified { broker, error });
+    }
+
     /// Reports a sample of a broker's resource usage.
     pub fn usage(&self, broker: BrokerId, usage: &Usage) {
         {

@@ -122,6 +122,8 @@ pub struct RunSettings {
     pub separate_metadata_dir: bool,
     /// Whether the idle nodes must remove each file that neither the metadata nor a documented rule needs.
     pub account_for_files: bool,
+    /// Whether the operator runs `tidemark log verify` before each restart in the fault phase.
+    pub verify_logs: bool,
     /// The highest chance of each kind of fault in a request to the bucket, during the fault phase.
     pub bucket_fault_percent: u32,
     /// The length of one outage of the bucket in that phase.

@@ -11,7 +11,7 @@ use crate::checkers::membership::CommitResult;
 use crate::checkers::membership::deletions::may_have_expired;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
-use crate::time::{Duration, Instant, MILLISECOND};
+use crate::time::{Duration, Instant};
 use std::collections::BTreeMap;
 
 const WRITTEN: Rule = Rule::new(
@@ -120,10 +120,7 @@ impl OffsetWrites {
                 WriteKind::Plain | WriteKind::Expiring(_) => true,
             };
             let may_expire = match write.kind {
-                WriteKind::Expiring(ms) => {
-                    context.now() + MILLISECOND >= *sent + Duration::from_millis(ms)
-                        || context.conditions.wall_clock_wrong_since(*sent)
-                }
+                WriteKind::Expiring(ms) => context.wall_clock_age(*sent) >= Duration::from_millis(ms),
                 WriteKind::Plain | WriteKind::Transactional(_) => may_have_expired(*sent, context),
             };
             possible.push(write.offset);

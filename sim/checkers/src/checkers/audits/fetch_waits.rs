@@ -74,17 +74,16 @@ fn check(
     }
     let SessionFetch { max_wait_ms, min_bytes, bytes, .. } = *fetch;
     let has_all = fetch.partitions.iter().all(|known| !known.failed && known.next >= known.high_watermark);
-    let is_undisturbed = conditions.undisturbed_since(began);
     let has_moved = |known: &SessionPartition| context.leader_changed(&known.tp.0, Some(known.tp.1), began);
     // As in Kafka, a fetch completes as soon as it has records from the object store.
     let may_be_remote =
         |known: &SessionPartition| bytes > 0 && conditions.tiered_topics.contains(&known.tp.0);
     if has_all
         && !fetch.partitions.iter().any(may_be_remote)
-        && (is_undisturbed || !conditions.drifted_since(began) && !fetch.partitions.iter().any(has_moved))
+        && (conditions.undisturbed_since(began) || !fetch.partitions.iter().any(has_moved))
     {
         report.evaluated(MIN_BYTES);
-        if took_ms + 1 < max_wait_ms && bytes < min_bytes {
+        if whole_ms(context.timer_age(began)) < max_wait_ms && bytes < min_bytes {
             return Some(format!(
                 "returned {bytes} of {min_bytes} bytes after {took_ms} of {max_wait_ms} ms"
             ));

@@ -83,9 +83,7 @@ impl Checker for GroupTimeouts {
         let undisturbed = conditions.undisturbed_since(*began);
         let has_minimum = match omission {
             // The member is in the log, so a new coordinator knows it too.
-            Omission::Heartbeat | Omission::StaticHeartbeat | Omission::Rejoin => {
-                !conditions.drifted_since(*began)
-            }
+            Omission::Heartbeat | Omission::StaticHeartbeat | Omission::Rejoin => true,
             Omission::LeaderSync
             | Omission::FollowerSync
             | Omission::AllAfterJoin
@@ -93,9 +91,7 @@ impl Checker for GroupTimeouts {
                 // A coordinator that loads its state again does not know the member.
                 undisturbed
                     || !context.leader_changed(OFFSETS_TOPIC, None, *began)
-                        && !conditions
-                            .faults
-                            .kinds_since(&[FaultKind::ClockDrift, FaultKind::DiskError], *began)
+                        && !conditions.faults.kinds_since(&[FaultKind::DiskError], *began)
             }
             Omission::SecondJoin => false,
         };
@@ -107,7 +103,9 @@ impl Checker for GroupTimeouts {
         report.evaluated_if(is_timed, NOT_LATE);
         report.evaluated_if(undisturbed, HEALTHY_STAYS);
         let why = match ending {
-            Ending::Alone if has_minimum && took_ms + 1 < *timeout_ms => "was removed after only",
+            Ending::Alone if has_minimum && whole_ms(context.timer_age(*began)) < *timeout_ms => {
+                "was removed after only"
+            }
             Ending::Removed if undisturbed => "caused the removal of a healthy member after",
             Ending::Alone | Ending::Waiting if is_timed && took_ms > limit_ms => "blocked the group for",
             _ => return,

@@ -8,7 +8,7 @@ use crate::checkers::context::Context;
 use crate::checkers::support::conditions::SLACK;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use crate::time::{Duration, Instant, MILLISECOND, whole_ms};
+use crate::time::{Duration, Instant, whole_ms};
 use std::collections::BTreeMap;
 
 const NOT_EARLY: Rule = Rule::new("not_early", "A committed offset does not expire early.");
@@ -18,8 +18,8 @@ const NOT_LATE: Rule =
 /// The state of the `offset_expiry` checker.
 #[derive(Default)]
 pub struct OffsetExpiry {
-    /// By group: the time of its commit, and the earliest and the latest time at which its retention ends.
-    expiries: BTreeMap<String, (Instant, Instant, Instant)>,
+    /// By group: when its commit was sent and acknowledged, and its retention time.
+    commits: BTreeMap<String, (Instant, Instant, Duration)>,
 }
 
 impl Checker for OffsetExpiry {
@@ -32,32 +32,28 @@ impl Checker for OffsetExpiry {
             Observation::OffsetCommitted { group, retention_ms } => {
                 let broker_ms = 60_000 * conditions.config("offsets.retention.minutes", 10_080);
                 let retention = Duration::from_millis(retention_ms.unwrap_or(broker_ms));
-                self.expiries.insert(group.clone(), (*began, *began + retention, context.now() + retention));
+                self.commits.insert(group.clone(), (*began, context.now(), retention));
             }
             Observation::OffsetFetched { group, found } => {
-                let Some(&(committed, earliest, latest)) = self.expiries.get(group) else { return };
-                if conditions.wall_clock_wrong_since(committed)
-                    || context.had_replaced_leader(OFFSETS_TOPIC, *began)
-                {
+                let Some(&(sent, acknowledged, retention)) = self.commits.get(group) else { return };
+                if context.had_replaced_leader(OFFSETS_TOPIC, *began) {
                     return;
                 }
                 let allowed = 2 * conditions.duration("offsets.retention.check.interval.ms", 600_000) + SLACK;
-                if context.now() + MILLISECOND < earliest {
+                let left = retention.saturating_sub(context.wall_clock_age(sent));
+                if !left.is_zero() {
                     report.evaluated(NOT_EARLY);
-                }
-                if !found && context.now() + MILLISECOND < earliest {
-                    let ms = whole_ms(earliest - context.now());
-                    report.violation(format!("{group}: the offset is gone {ms} ms before its expiry"));
-                }
-                if conditions.expiry_may_lag(*began) || conditions.may_be_recovering(*began) {
-                    return;
-                }
-                if conditions.undisturbed_since(*began) && context.now() + MILLISECOND >= earliest {
+                    if !found {
+                        let ms = whole_ms(left);
+                        report.violation(format!("{group}: the offset is gone {ms} ms before its expiry"));
+                    }
+                } else if !conditions.expiry_may_lag(*began) {
                     report.evaluated(NOT_LATE);
-                }
-                if *found && conditions.is_overdue(latest, allowed, *began) {
-                    let ms = whole_ms(*began - latest);
-                    report.violation(format!("{group}: the offset still exists {ms} ms after its expiry"));
+                    if *found && conditions.is_overdue(acknowledged + retention, allowed, *began) {
+                        let ms = whole_ms(*began - (acknowledged + retention));
+                        report
+                            .violation(format!("{group}: the offset still exists {ms} ms after its expiry"));
+                    }
                 }
             }
             _ => {}

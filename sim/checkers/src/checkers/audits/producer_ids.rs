@@ -52,25 +52,21 @@ impl Checker for ProducerIds {
                 let allowed =
                     3 * conditions.duration("producer.id.expiration.check.interval.ms", 600_000) + SLACK;
                 for Written { id, acknowledged, expired } in self.written.get(*client).into_iter().flatten() {
-                    if conditions.faults.kinds_since(&[FaultKind::ClockJump], *acknowledged)
-                        || *expired
-                            && (conditions.expiry_may_lag(*began) || conditions.may_be_recovering(*began))
-                    {
-                        continue;
-                    }
-                    if !expired {
-                        report.evaluated(NOT_EARLY);
-                    } else if conditions.is_overdue(*acknowledged, allowed, *began) {
-                        report.evaluated(NOT_LATE);
-                    }
-                    let why = match (expired, ids.contains(id)) {
-                        (false, false) => "is unknown before its expiration",
-                        (true, true) if conditions.is_overdue(*acknowledged, allowed, *began) => {
-                            "is still known three checks after its expiration"
+                    let (rule, why) = match expired {
+                        false if !conditions.faults.kinds_since(&[FaultKind::ClockJump], *acknowledged) => {
+                            (NOT_EARLY, "is unknown before its expiration")
+                        }
+                        true if !conditions.expiry_may_lag(*began)
+                            && conditions.is_overdue(*acknowledged, allowed, *began) =>
+                        {
+                            (NOT_LATE, "is still known three checks after its expiration")
                         }
                         _ => continue,
                     };
-                    report.violation(format!("{client}-0: producer {id} {why}"));
+                    report.evaluated(rule);
+                    if ids.contains(id) == *expired {
+                        report.violation(format!("{client}-0: producer {id} {why}"));
+                    }
                 }
             }
             _ => {}

@@ -9,7 +9,7 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::transactions::STATE_TOPIC;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use crate::time::{Duration, Instant, MILLISECOND};
+use crate::time::{Duration, Instant};
 
 const WITHOUT_FAULTS: Rule = Rule::new(
     "without_faults",
@@ -50,10 +50,7 @@ impl Assumptions {
     fn hold(&self, client: &str, began: Instant, context: &Context) -> bool {
         let conditions = &context.conditions;
         let has_moved = |topic| context.leader_changed(topic, None, began);
-        let may_expire = |ms| {
-            context.now() + MILLISECOND >= began + Duration::from_millis(ms)
-                || conditions.drifted_since(began)
-        };
+        let may_expire = |ms| context.timer_age(began) >= Duration::from_millis(ms);
         !(self.time_limit
             || self.same_leader && has_moved(client)
             || self.same_coordinators && (has_moved(OFFSETS_TOPIC) || has_moved(STATE_TOPIC))
@@ -79,9 +76,9 @@ impl Checker for Responses {
             _ => return,
         };
         let conditions = &context.conditions;
-        let may_be_late = || {
-            conditions.may_be_recovering(*began)
-                || assumptions.wall_clocks && conditions.expiry_may_lag(*began)
+        let may_be_late = || match assumptions.wall_clocks {
+            true => conditions.expiry_may_lag(*began),
+            false => conditions.may_be_recovering(*began),
         };
         report.evaluated(match conditions.undisturbed_since(*began) {
             _ if assumptions.time_limit && may_be_late() => return,

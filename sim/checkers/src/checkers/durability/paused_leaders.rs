@@ -102,8 +102,9 @@ impl PausedLeaders {
                     && base >= first
                     && *end > leader.high_watermark
                     && context.now() < pause.end + APPLIES_FOR
-                    && !conditions.faults.kinds_since(&[FaultKind::Network], pause.start)
-                    && !conditions.drifted_since(pause.start)
+                    && !conditions
+                        .faults
+                        .kinds_since(&[FaultKind::Network, FaultKind::ClockDrift], pause.start)
                 {
                     report.violation(format!(
                         "{}: broker {broker} acknowledged offset {base}, although it was replaced during \

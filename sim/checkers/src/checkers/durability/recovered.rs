@@ -29,6 +29,10 @@ const DERIVED_FILES: Rule = Rule::new(
     "derived_files",
     "After a clean shutdown, indexes, checkpoints and producer snapshots match the segments.",
 );
+const VERIFIED: Rule = Rule::new(
+    "verified",
+    "After a kill, a power loss or a shutdown, `tidemark log verify` finds no corruption on a healthy disk.",
+);
 
 /// The result of replaying a partition's segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,14 +77,25 @@ pub struct Recovered {
 }
 
 impl Checker for Recovered {
-    identify!("recovered", "I19", [OFFSETS, DERIVED_FILES]);
+    identify!("recovered", "I19", [OFFSETS, DERIVED_FILES, VERIFIED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         self.lying_disks.extend(LostDisk::of(seen).filter(|disk| disk.has_lied).map(|disk| disk.broker));
         if let Some(observed) = log_dirs::observed(seen) {
             self.see_disks(observed, context);
         }
+        let had_disk_fault = |broker| {
+            context.conditions.faults.on_broker_since(
+                broker,
+                &[FaultKind::DiskError, FaultKind::DataLoss],
+                START,
+            )
+        };
         match seen {
+            Seen::Verified { broker, error } if !had_disk_fault(*broker) => {
+                report.evaluated(VERIFIED);
+                error.iter().for_each(|why| report.violation(format!("broker {broker}: {why}")));
+            }
             Seen::Scrubbed { broker, .. } if self.lying_disks.contains(broker) => {}
             Seen::Replayed { broker, logs, .. } => {
                 self.expected.retain(|(id, _), _| id != broker);
@@ -96,13 +111,7 @@ impl Checker for Recovered {
             Seen::Event { broker, event: Event::Left { partition } } => {
                 self.expected.remove(&(*broker, *partition));
                 self.duplicates.remove(&(*broker, *partition));
-                if self.overlapping.remove(&(*broker, *partition))
-                    || context.conditions.faults.on_broker_since(
-                        *broker,
-                        &[FaultKind::DiskError, FaultKind::DataLoss],
-                        START,
-                    )
-                {
+                if self.overlapping.remove(&(*broker, *partition)) || had_disk_fault(*broker) {
                     self.unknown.insert((*broker, *partition));
                 }
             }

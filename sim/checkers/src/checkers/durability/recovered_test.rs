@@ -2,6 +2,7 @@
 
 use crate::checkers::audits::Observation;
 use crate::checkers::log_dirs::Observed;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered, recovered_in};
 use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
@@ -35,6 +36,14 @@ fn recovery_differing_from_disk_is_reported() {
     disk(0, 7).event(recovered(0, 6)).assert_violations(&["recovered"]);
     disk(0, 7).event(recovered(0, 8)).assert_violations(&["recovered"]);
     disk(0, 7).event(recovered(1, 7)).assert_violations(&["recovered"]);
+}
+
+#[test]
+fn verify_may_find_corruption_only_after_a_disk_fault() {
+    let corrupt = Seen::Verified { broker: B1, error: Some("checksum mismatch") };
+    disk(0, 7).seen(&Seen::Verified { broker: B1, error: None }).assert_violations(&[]);
+    disk(0, 7).fault(FaultKind::Process).seen(&corrupt).assert_violations(&["recovered"]);
+    disk(0, 7).fault(FaultKind::DataLoss).seen(&corrupt).assert_violations(&[]);
 }
 
 #[test]

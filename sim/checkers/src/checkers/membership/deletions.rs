@@ -8,10 +8,8 @@ use super::{CommitResult, Deletion};
 use crate::checkers::Context;
 use crate::checkers::support::conditions::SLACK;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
-use crate::time::{Duration, Instant, MILLISECOND, START};
+use crate::time::{Duration, Instant, START};
 use std::collections::BTreeMap;
-
-const RETENTION_MINUTES: &str = "offsets.retention.minutes";
 
 #[derive(Default)]
 pub(super) struct Deletions {
@@ -29,13 +27,12 @@ struct Commits {
     last_sent: Instant,
 }
 
-/// Whether `offsets.retention.minutes` may have passed for a commit that was sent at `sent`. No clock fault
-/// reaches the default.
+/// Whether `offsets.retention.minutes` may have passed for a commit that was sent at `sent`.
 pub(crate) fn may_have_expired(sent: Instant, context: &Context) -> bool {
     let conditions = &context.conditions;
-    let retention = Duration::from_secs(conditions.config(RETENTION_MINUTES, 10_080).saturating_mul(60));
-    context.now() + MILLISECOND - sent >= retention
-        || conditions.configs.contains_key(RETENTION_MINUTES) && conditions.wall_clock_wrong_since(sent)
+    let retention =
+        Duration::from_secs(conditions.config("offsets.retention.minutes", 10_080).saturating_mul(60));
+    context.wall_clock_age(sent) >= retention
 }
 
 impl Deletions {

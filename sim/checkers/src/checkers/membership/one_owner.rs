@@ -6,6 +6,7 @@
 
 use super::deletions::Deletions;
 use super::{CommitResult, Observed, Partition, Partitions, observed};
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::Instant;
@@ -201,7 +202,7 @@ impl Member {
     fn must_stay(&self, time: Instant, context: &Context) -> bool {
         self.lost.is_empty()
             && !context.had_replaced_leader(OFFSETS_TOPIC, time)
-            && !context.conditions.drifted_since(time)
+            && !context.conditions.faults.kinds_since(&[FaultKind::ClockDrift], time)
     }
 
     /// Ends the exemption for lost heartbeats, if none of them can arrive after `time`.

@@ -164,7 +164,7 @@ impl Records {
         self.verdicts.now = now;
         self.verdicts.evaluated.clear();
         self.verdicts.violations.clear();
-        self.verdicts.clock_error = surroundings.conditions.wall_clock_error();
+        self.verdicts.clock_error = surroundings.conditions.wall_clock_error(now);
         if let Some(disk) = LostDisk::of(seen) {
             let harm = if disk.has_lied { Harm::RolledBack } else { Harm::Removed };
             self.harm(disk.broker, &harm, |key| disk.had(disk.broker, key));

@@ -9,7 +9,6 @@ use super::observed::{Credential, Login, Observed};
 use super::state::SecurityState;
 use super::tracker::Decider;
 use crate::checkers::context::Context;
-use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::time::{Instant, whole_ms};
 use sim_scenario::scenario::security::{SESSION_MS, STATIC_PASSWORD};
@@ -31,15 +30,10 @@ impl Checker for Authentication {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match super::observed(seen) {
             Some((_, began, Observed::Login(login))) => check_login(login, began, context, report),
-            Some((_, began, Observed::Request(request)))
-                if !context.conditions.faults.on_broker_since(
-                    request.node,
-                    &[FaultKind::ClockDrift],
-                    request.logged_in,
-                ) =>
-            {
-                let (age_ms, limit_ms) =
-                    (whole_ms(began - request.logged_in), context.conditions.config(SESSION_MS, 0));
+            Some((_, began, Observed::Request(request))) => {
+                let error = context.conditions.faults.timer_error(request.logged_in, began);
+                let age_ms = whole_ms((began - request.logged_in).saturating_sub(error));
+                let limit_ms = context.conditions.config(SESSION_MS, 0);
                 if limit_ms > 0 {
                     report.evaluated(SESSION_EXPIRY);
                 }
@@ -57,8 +51,8 @@ impl Checker for Authentication {
 fn check_login(login: &Login, began: Instant, context: &Context, report: &mut Report) {
     let window = context.security.window(Decider::Node(login.node), began);
     // The earliest and the latest time that the node's clock may have shown.
-    let (earliest_ms, latest_ms) =
-        if context.conditions.wall_clock_wrong_since(began) { (i64::MIN, i64::MAX) } else { login.wall_ms };
+    let error_ms = whole_ms(context.conditions.faults.wall_clock_error(began, context.now())) as i64;
+    let (earliest_ms, latest_ms) = (login.wall_ms.0 - error_ms, login.wall_ms.1 + error_ms);
     let is_valid = |state: &SecurityState, at_ms: i64| match &login.credential {
         Credential::Scram { user, mechanism, password } => {
             state.password(user, *mechanism) == Some(password.as_str())
@@ -77,8 +71,7 @@ fn check_login(login: &Login, began: Instant, context: &Context, report: &mut Re
     if login.accepted && !is_static && !window.any(|state| is_valid(state, earliest_ms)) {
         report.violation(format!("{login}, but {}", window.describe("that credential is invalid")));
     }
-    if !login.accepted && !window.loading && window.all(|state| is_valid(state, latest_ms.saturating_add(1)))
-    {
+    if !login.accepted && !window.loading && window.all(|state| is_valid(state, latest_ms + 1)) {
         report.violation(format!("{login}, but {}", window.describe("that credential is valid")));
     }
 }

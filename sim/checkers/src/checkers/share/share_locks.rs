@@ -7,7 +7,6 @@
 use super::records::{Lock, Record, Records, keeps_state, lock_duration};
 use super::{AcknowledgeResult, Acknowledgements, BATCH_RECORDS_MAX, Holder, Observed, observed};
 use crate::checkers::membership::Partition;
-use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::time::{Duration, Instant};
 use runtime::Event;
@@ -170,9 +169,8 @@ impl ShareLocks {
 
     /// Whether a lock has not expired, and its session has not ended as far as the member knows.
     fn is_current(&self, lock: &Lock, context: &Context) -> bool {
-        context.now() < lock.expiry_min
+        context.now() + context.conditions.faults.timer_error(lock.sent, context.now()) < lock.expiry_min
             && self.records.sessions(&lock.holder).current == lock.session
-            && !context.conditions.faults.on_broker_since(lock.holder.1, &[FaultKind::ClockDrift], lock.sent)
     }
 
     /// Whether the end of an earlier connection of the holder may have reached the broker after the delivery.

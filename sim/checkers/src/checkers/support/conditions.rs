@@ -199,23 +199,13 @@ impl Conditions {
     /// Whether retention and expiry may be late at `time`. A broker ignores a forward jump of its wall clock
     /// for an hour, also the one that ends a backward jump.
     pub(crate) fn expiry_may_lag(&self, time: Instant) -> bool {
-        self.wall_clock_wrong_since(earlier_by(time, Duration::from_secs(3_600)))
-    }
-
-    /// Whether a timer may have run fast since `time`.
-    pub(crate) fn drifted_since(&self, time: Instant) -> bool {
-        self.faults.kinds_since(&[FaultKind::ClockDrift], time)
-    }
-
-    /// Whether a wall clock may have been wrong since `time`. A clock keeps the error that a drift has built
-    /// up.
-    pub(crate) fn wall_clock_wrong_since(&self, time: Instant) -> bool {
-        self.faults.kinds_since(&[FaultKind::ClockJump], time) || self.drifted_since(START)
+        !self.faults.wall_clock_error(earlier_by(time, Duration::from_secs(3_600)), time).is_zero()
+            || self.may_be_recovering(time)
     }
 
     /// How much more time may have passed on a wall clock than on the true one.
-    pub(crate) fn wall_clock_error(&self) -> Duration {
-        if self.wall_clock_wrong_since(START) { Duration::MAX } else { self.downtime }
+    pub(crate) fn wall_clock_error(&self, now: Instant) -> Duration {
+        self.faults.wall_clock_error(START, now) + self.downtime
     }
 
     /// Whether something that was due at `due` has had `allowed` without a disturbance before `now`.

@@ -55,12 +55,13 @@ struct Effect {
     recovery: Duration,
     /// `None` until the fault has healed.
     end: Option<Instant>,
+    clock: Option<ClockFault>,
 }
 
 impl Effect {
     /// An effect that has not healed, with the usual recovery.
     fn new(name: &str, kind: FaultKind, broker: Option<BrokerId>, start: Instant) -> Effect {
-        Effect { name: name.to_owned(), kind, broker, start, recovery: RECOVERY, end: None }
+        Effect { name: name.to_owned(), kind, broker, start, recovery: RECOVERY, end: None, clock: None }
     }
 
     fn end(&self) -> Instant {
@@ -87,7 +88,8 @@ impl Faults {
         let (kind, further_ms) = classify(action);
         let broker = (!matches!(action, Action::Partition { .. })).then_some(broker);
         let recovery = RECOVERY + Duration::from_millis(further_ms);
-        self.0.push(Effect { recovery, ..Effect::new(name, kind, broker, now) });
+        let clock = if let Action::Clock { fault, .. } = action { Some(*fault) } else { None };
+        self.0.push(Effect { recovery, clock, ..Effect::new(name, kind, broker, now) });
     }
 
     /// Records that a fault has healed.
@@ -152,6 +154,27 @@ impl Faults {
             if it.start <= end + SLACK { end.max(it.end()) } else { end }
         };
         self.since(from).fold(from, reaches) > until
+    }
+
+    /// The most by which a timer that started at `time` is wrong at `now`.
+    pub(crate) fn timer_error(&self, time: Instant, now: Instant) -> Duration {
+        let error = |it: &Effect| match it.clock? {
+            ClockFault::Drift(ppm) => {
+                Some((it.end().min(now) - it.start.max(time)) * ppm.unsigned_abs() / 1_000_000)
+            }
+            ClockFault::Jump(_) => None,
+        };
+        self.since(time).filter_map(error).sum()
+    }
+
+    /// The most by which two readings of wall clocks between `time` and `now` are wrong together. A clock keeps
+    /// the error that a drift has built up.
+    pub(crate) fn wall_clock_error(&self, time: Instant, now: Instant) -> Duration {
+        let jump = |it: &Effect| match it.clock? {
+            ClockFault::Jump(ms) => Some(Duration::from_millis(ms.unsigned_abs())),
+            ClockFault::Drift(_) => None,
+        };
+        self.since(time).filter_map(jump).sum::<Duration>() + self.timer_error(START, now)
     }
 
     fn since(&self, time: Instant) -> impl Iterator<Item = &Effect> {

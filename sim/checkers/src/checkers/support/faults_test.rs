@@ -25,6 +25,25 @@ fn effect_has_a_kind_a_target_and_an_end() {
 }
 
 #[test]
+fn drift_makes_a_timer_wrong_by_its_rate_and_a_wall_clock_for_good() {
+    let faults = healed(&[(10, 20)], &Action::Clock { fault: ClockFault::Drift(-100_000), for_ms: 10_000 });
+    let errors = |from, now| {
+        [Faults::timer_error, Faults::wall_clock_error]
+            .map(|it| it(&faults, second(from), second(now)).as_millis())
+    };
+    assert_eq!(errors(0, 5), [0, 0]);
+    assert_eq!(errors(12, 15), [300, 500]);
+    assert_eq!(errors(40, 50), [0, 2_000]);
+}
+
+#[test]
+fn jump_makes_only_a_wall_clock_wrong_and_only_while_it_has_an_effect() {
+    let faults = healed(&[(10, 20)], &Action::Clock { fault: ClockFault::Jump(-700), for_ms: 10_000 });
+    assert_eq!(faults.timer_error(START, second(50)), Duration::ZERO);
+    assert_eq!([0, 40].map(|from| faults.wall_clock_error(second(from), second(50)).as_millis()), [700, 0]);
+}
+
+#[test]
 fn network_fault_lasts_for_its_retransmission_backoff() {
     let faults = healed(&[(0, 20)], &Action::Link { fault: LinkFault::Cut, for_ms: 20_000 });
     assert_eq!([49, 50].map(|s| faults.any_since(second(s))), [true, false]);

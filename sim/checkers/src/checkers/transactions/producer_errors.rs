@@ -188,13 +188,13 @@ impl ProducerErrors {
     /// Whether a correct broker may consider the epoch, or its transaction, ended.
     fn may_have_lost(&self, client: &str, producer: ProducerEpoch, api: ApiKey, context: &Context) -> bool {
         let Epoch { id, requested, created, began } = &self.epochs[&producer];
-        let has_passed = |since: Instant, span: Duration| context.now() + ROUNDING >= since + span;
+        let error = ROUNDING + context.conditions.faults.wall_clock_error(*created, context.now());
+        let has_passed = |since: Instant, span: Duration| context.now() + error >= since + span;
         let may_end = |(sender, inits): (&String, &Inits)| match sender == client {
             true => inits.overlap || inits.overlap_ended >= *requested || has_passed(began[0], inits.timeout),
             false => inits.unanswered > 0 || inits.responded >= *requested,
         };
-        context.conditions.wall_clock_wrong_since(*created)
-            || context.had_replaced_leader(STATE_TOPIC, began[0])
+        context.had_replaced_leader(STATE_TOPIC, began[0])
             || api == ApiKey::InitProducerId && context.leader_changed(STATE_TOPIC, None, began[0])
             || has_passed(
                 *created,
