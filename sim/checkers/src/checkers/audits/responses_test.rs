@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
-use crate::time::START;
+use crate::time::{MILLISECOND, START};
 
 fn faulty(kind: FaultKind) -> HistoryBuilder {
     HistoryBuilder::topic(true).fault(kind)

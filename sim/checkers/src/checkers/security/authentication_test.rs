@@ -58,7 +58,7 @@ fn expired_session_gets_no_response() {
     let limited = || cluster().under(|run| _ = run.configs.insert(SESSION_MS.into(), "5000".into()));
     limited().decided(2, false).assert_violations(&[]);
     limited().later(5).decided(2, false).assert_violations(VIOLATED);
-    let slow = Action::Clock { fault: ClockFault::Drift(-100_000), for_ms: 60_000 };
+    let slow = Action::Clock { fault: ClockFault::Drift(-200_000), for_ms: 60_000 };
     let drifting = || limited().under(|run| run.faults.inject("drift", &slow, BrokerId(2), START));
     drifting().later(5).decided(2, false).assert_violations(&[]);
     drifting().later(6).decided(2, false).assert_violations(VIOLATED);
