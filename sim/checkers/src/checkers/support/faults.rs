@@ -167,8 +167,8 @@ impl Faults {
         self.since(time).filter_map(error).sum()
     }
 
-    /// The most by which two readings of wall clocks between `time` and `now` are wrong together. A clock keeps
-    /// the error that a drift has built up.
+    /// The most by which two readings of wall clocks between `time` and `now` are wrong together. A clock
+    /// keeps the error that a drift has built up.
     pub(crate) fn wall_clock_error(&self, time: Instant, now: Instant) -> Duration {
         let jump = |it: &Effect| match it.clock? {
             ClockFault::Jump(ms) => Some(Duration::from_millis(ms.unsigned_abs())),
