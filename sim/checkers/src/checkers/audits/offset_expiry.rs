@@ -48,7 +48,7 @@ impl Checker for OffsetExpiry {
                         report.violation(format!("{group}: the offset is gone {ms} ms before its expiry"));
                     }
                 } else if !conditions.expiry_may_lag(*began) {
-                    report.evaluated(NOT_LATE);
+                    report.evaluated_if(conditions.undisturbed_since(*began), NOT_LATE);
                     if *found && conditions.is_overdue(acknowledged + retention, allowed, *began) {
                         let ms = whole_ms(*began - (acknowledged + retention));
                         report
