@@ -143,13 +143,13 @@ impl Links {
         self.list_offset_as(self.context.settings.node_id.0, to, epoch, timestamp).await
     }
 
-    /// The offsets on a follower's disk.
+    /// The offsets on another replica's disk.
     pub(super) async fn local_offsets_of(
         &self,
         key: PartitionKey,
-        follower: BrokerId,
+        replica: BrokerId,
     ) -> Result<Range<Offset>, JobError> {
-        let to = Destination { leader: follower, ..self.leader_of(key)? };
+        let to = Destination { leader: replica, ..self.leader_of(key)? };
         let list = |timestamp| self.list_offset_as(DEBUGGER, &to, LeaderEpoch::UNKNOWN, timestamp);
         Ok(list(EARLIEST_LOCAL).await?.0..list(LATEST).await?.0)
     }

@@ -7,6 +7,7 @@
 mod copy;
 mod copy_quota;
 mod expire;
+mod gaps;
 mod links;
 mod log_start;
 mod lost_copies;
@@ -90,6 +91,7 @@ struct Memo {
     next_sweep: Instant,
     comparison: rebuild::Comparison,
     next_roll: Instant,
+    next_gap_check: Instant,
     purged: purge::Purged,
 }
 

@@ -21,6 +21,7 @@ impl<R: Runtime> Manager<R> {
             return Ok(Next::Soon);
         }
         self.clear_lost(&log).await?;
+        self.refetch_gap(&log, since).await?;
         let mut limits = retention(&config, |limits| limits.local);
         let active = *log.segments.last().expect("a log has an active segment");
         // Otherwise the last records of an idle partition would never be copied.

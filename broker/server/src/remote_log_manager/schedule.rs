@@ -20,7 +20,7 @@ const SKIP_REQUEST_LIFETIME: Duration = Duration::from_secs(10);
 pub(super) enum Job {
     /// The leader uploads a segment.
     Copy,
-    /// Each replica applies local retention.
+    /// Each replica applies local retention, and looks for a gap that another replica can fill.
     Offload,
     /// The leader applies total retention to its log start offset. It sends no request to the store.
     Expire,

@@ -168,7 +168,7 @@ impl Replicas {
     /// Replicates a log again, because only another replica has its remote prefix.
     pub fn refetch_remote_prefix<D: Disk>(&mut self, store: &Store<D>, key: PartitionKey) {
         if let Some(log) = store.log(key).filter(|log| log.has_remote_prefix()) {
-            warn!(partition = %log.name(), local_start = %log.start(), "tiering is disabled, and the leader has earlier records than this replica; replicating the log again");
+            warn!(partition = %log.name(), local_start = %log.start(), "another replica has earlier records that this one cannot read from an object store; replicating the log again");
             self.set_lacks_records(key, true);
         }
     }

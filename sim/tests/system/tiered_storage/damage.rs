@@ -1,4 +1,4 @@
-//! Tests damaged local segments that only the store has intact.
+//! Tests damaged local segments of a tiered log.
 
 use super::fixture::{Tiered, run_with};
 use protocol::messages::describe_corrupt_logs::DescribeCorruptLogsRequest;
@@ -178,4 +178,27 @@ fn damaged_index_is_rebuilt_and_its_segment_stays() {
         check_repaired(&tiered, 1, &before).await;
         assert_eq!(disk.live().read(&file(DAMAGED, "index")), Some(intact));
     });
+}
+
+/// Without its segment list, such a log looks like one that has offloaded the segment.
+#[test]
+fn first_segment_that_the_store_lacks_is_fetched_from_another_replica() {
+    let configs = [("remote.log.copy.disable", "true"), ("local.retention.bytes", "-2")];
+    // Node 0 is the leader. In the last case, its successor lacks the segment too.
+    for damaged in [&[0][..], &[1], &[0, 1]] {
+        run_with(26, &[], &configs, move |mut tiered| async move {
+            tiered.elect(&[1, 2, 3]).await;
+            tiered.write(12).await;
+            tiered.cluster.seconds(5).await;
+            let is_lost = |path: &Path| {
+                path.with_extension("log") == file(0, "log") || path == Path::new("t-0/segment-list.deleted")
+            };
+            tiered.boot_without(|node, path| damaged.contains(&node) && is_lost(path));
+            assert_eq!(tiered.segments(damaged[0]), [5, 10]);
+            let has_start = |node| tiered.segments(node).first() == Some(&0);
+            tiered.until("a replica lacks the segment", || (0..3).all(has_start)).await;
+            tiered.all_in_sync().await;
+            tiered.check_all().await;
+        });
+    }
 }
