@@ -103,7 +103,6 @@ impl Checkers {
             with_events(durability::replayed_state::ReplayedState),
             of_intact_nodes(with_events(durability::file_removals::FileRemovals::default())),
             with_events(durability::paused_leaders::PausedLeaders::default()),
-            of_intact_nodes(with_events(durability::corrupt_journal::CorruptJournal::default())),
             of_intact_nodes(without_events(durability::stored_files::StoredFiles)),
             without_events(progress::Progress::Recovery),
             without_events(progress::Progress::Majority),

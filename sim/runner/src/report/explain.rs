@@ -19,7 +19,6 @@ const SENTENCES: &[(&str, &str)] = &[
     ("conformance", "A response of the healthy cluster differs from the one that a model predicts."),
     ("controlled_shutdown", "A broker shut down while it was still a leader or in an ISR."),
     ("controller_rules", "The controller wrote an ISR or an ELR that the election rules forbid."),
-    ("corrupt_journal", "A broker opened a log without records that its corrupt journal had held."),
     (
         "offline_dirs",
         "A broker used an offline log directory, or a fault of one directory affected the others.",

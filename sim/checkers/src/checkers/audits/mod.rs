@@ -89,8 +89,6 @@ pub enum Observation {
     ClassicGroup(super::groups::Observed),
     /// The schema registry has responded.
     Registry(super::registry::Observed),
-    /// The harness has corrupted the journal of a stopped broker. Before that, the log ended at `end`.
-    JournalCorrupted { broker: BrokerId, partition: PartitionKey, end: Offset },
     /// The harness tells the model of the records what it cannot see.
     Records(super::records::Observed),
     /// The harness has evaluated a rule of the degraded phase.

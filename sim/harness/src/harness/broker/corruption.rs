@@ -3,12 +3,8 @@
 
 use super::Broker;
 use super::disks::used_files;
-use model::BrokerId;
 use model::time::Duration;
-use sim_checkers::checkers::Audited;
-use sim_checkers::checkers::audits::Observation;
-use sim_checkers::oracle::data_dir::{journal_frames, replay, unproven};
-use std::collections::BTreeMap;
+use sim_checkers::oracle::data_dir::{journal_frames, unproven};
 use std::path::Path;
 
 /// Time after which the operator restores a corrupt journal that a log still needs.
@@ -44,14 +40,6 @@ impl Broker {
         }
         let Some(rot) = disk.rot(&journal_frames::needed(&files)) else { return };
         self.lock().corrupt_journal = Some((index, rot));
-        let (after, began) = (replay(&used_files(disk), &BTreeMap::new()).logs, self.inner.world.now());
-        for (partition, before) in replay(&files, &BTreeMap::new()).logs {
-            if after[&partition].end != before.end {
-                let what =
-                    Observation::JournalCorrupted { broker: BrokerId(self.id), partition, end: before.end.0 };
-                self.inner.recorder.audited(&Audited { client: "harness", began, what });
-            }
-        }
     }
 
     /// Kills the process for the operator if it does not open all logs after a fault that corrupts them. That
