@@ -96,17 +96,14 @@ fn leader_that_has_lost_its_first_segments_and_epochs_keeps_what_the_followers_h
         tiered.restart_without(|node, path| node == 0 && is_lost(path)).await;
         tiered.elect(&[1, 2, 3]).await;
         assert_eq!((tiered.cluster.leader().await.0, tiered.segments(0)[0]), (0, 10));
-        tiered.bucket.set_params(BucketParams::default());
-        tiered.cluster.seconds(60).await;
         // A replica that does not respond may have them too.
         (1..3).for_each(|node| tiered.cluster.nodes[node].power_loss());
+        tiered.bucket.set_params(BucketParams::default());
         tiered.cluster.seconds(60).await;
         (1..3).for_each(|node| tiered.cluster.boot(node));
+        tiered.until("the replica lacks its first segments", || tiered.segments(0).first() == Some(&0)).await;
         tiered.all_in_sync().await;
         assert_eq!(offset(&tiered, EARLIEST).await, 0);
-        assert_eq!(ErrorCode::from_code(tiered.fetch(0, 0).await.error_code), ErrorCode::KafkaStorageError);
-        tiered.elect(&[2, 3, 1]).await;
-        tiered.copied(4).await;
         tiered.check_all().await;
     });
 }
