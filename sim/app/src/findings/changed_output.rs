@@ -33,7 +33,7 @@ pub struct Results {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Key {
     shown: String,
-    /// The hashes of its values.
+    /// The hashes of its values. Empty if they are not compared.
     values: BTreeSet<u64>,
     /// The hash of its last value in each partition.
     last: BTreeMap<i32, u64>,
@@ -96,15 +96,28 @@ impl Results {
         self.output.is_empty()
     }
 
-    /// Keeps the topics in which another run without faults has the same result.
-    pub fn keep_agreed(&mut self, other: &Results) {
-        let agrees = |topic: &String, keys: &BTreeMap<u64, Key>| {
-            other.output.get(topic).is_some_and(|others| {
-                keys.values().map(|it| &it.values).eq(others.values().map(|it| &it.values))
-                    && changed(keys, others).next().is_none()
-            })
-        };
-        self.output.retain(|topic, keys| self.input == other.input && agrees(topic, keys));
+    /// Keeps what another run without faults has too. Returns a warning for each topic that differs.
+    pub fn keep_agreed(&mut self, other: &Results) -> Vec<String> {
+        let mut warnings = Vec::new();
+        self.output.retain(|topic, keys| {
+            let mut warn = |what: &str| warnings.push(format!("{what} between two runs without faults"));
+            if self.input != other.input {
+                warn(&format!("{topic} is not compared, because the input differs"));
+                return false;
+            }
+            let Some(others) = other.output.get(topic).filter(|it| it.keys().eq(keys.keys())) else {
+                warn(&format!("{topic} is not compared, because its keys differ"));
+                return false;
+            };
+            if !keys.values().map(|it| &it.values).eq(others.values().map(|it| &it.values))
+                || changed(keys, others).next().is_some()
+            {
+                warn(&format!("only the keys of {topic} are compared, because its values differ"));
+                keys.values_mut().for_each(|key| key.values.clear());
+            }
+            true
+        });
+        warnings
     }
 
     /// Compares this run with the usual results.
@@ -143,6 +156,7 @@ fn changed<'a>(
     let ends_within = |key: &Key, other: &Key| key.last.values().any(|it| other.values.contains(it));
     let differing = usual.iter().filter_map(move |(hash, key)| match now.get(hash) {
         None => Some((key, "is missing")),
+        Some(_) if key.values.is_empty() => None,
         Some(own) if !ends_within(own, key) => Some((key, "ends with another value")),
         Some(own) => (!ends_within(key, own)).then_some((key, "lacks its last value")),
     });

@@ -37,11 +37,21 @@ fn only_another_result_for_a_key_is_reported() {
 }
 
 #[test]
-fn nothing_is_compared_unless_the_inputs_and_both_runs_without_faults_agree() {
+fn only_what_both_runs_without_faults_have_is_compared() {
     assert_eq!(Results { input: 1, ..results("a2") }.findings(&results("a1"), 0), []);
-    for (other, is_kept) in [("a1 a2", true), ("a2", false), ("a1 a3", false)] {
-        let mut usual = results("a1 a2");
-        usual.keep_agreed(&results(other));
-        assert_eq!(!usual.is_empty(), is_kept, "{other}");
+    // The other run, its warning, and whether a changed value and a missing key are then found.
+    for (other, warning, found) in [
+        (results("a1 a2 b1"), None, [true, true]),
+        (results("a2 b1"), Some("its values differ"), [false, true]),
+        (results("a1 a3 b1"), Some("its values differ"), [false, true]),
+        (results("a1 a2 c1"), Some("its keys differ"), [false, false]),
+        (Results { input: 1, ..results("a1 a2 b1") }, Some("the input differs"), [false, false]),
+    ] {
+        let mut usual = results("a1 a2 b1");
+        let warnings = usual.keep_agreed(&other);
+        assert_eq!(warnings.len(), usize::from(warning.is_some()), "{warnings:?}");
+        assert!(warnings.iter().zip(warning).all(|(it, text)| it.contains(text)), "{warnings:?}");
+        let is_found = ["a1 a2 b7", "a1 a2"].map(|it| !results(it).findings(&usual, 0).is_empty());
+        assert_eq!(is_found, found, "{other:?}");
     }
 }

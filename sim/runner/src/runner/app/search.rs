@@ -62,7 +62,7 @@ struct Search {
 }
 
 impl Search {
-    /// The services' output in the topics on which two runs without faults agree.
+    /// The part of the services' output on which two runs without faults agree.
     fn usual_results(&mut self, arguments: &AppArguments) -> Result<Results, String> {
         let mut run = || match self.run(&arguments.with_faults(&[]), true)? {
             (profile, true) => Ok(profile.results),
@@ -70,7 +70,10 @@ impl Search {
         };
         let mut results = arguments.profile.as_ref().map_or_else(&mut run, |it| Ok(it.results.clone()))?;
         if !results.is_empty() {
-            results.keep_agreed(&run()?);
+            results.keep_agreed(&run()?).iter().for_each(|why| say!("warning: {why}"));
+        }
+        if results.is_empty() && arguments.check.is_none() {
+            say!("warning: no output can be compared with the run without faults; add --check");
         }
         Ok(results)
     }
