@@ -97,3 +97,15 @@ fn liveness_phase_passes_with_a_majority_and_violates_i31_without_one() {
     let violations = outcome(&scenario, system::run_broker).1.violations;
     assert_eq!(violations.iter().map(|violation| &*violation.invariant).collect::<Vec<_>>(), ["I31"]);
 }
+
+#[test]
+fn wipe_of_a_voter_waits_until_the_quorum_survives_it() {
+    for (voters, expected) in [(1, 0), (2, 0), (3, 3)] {
+        let text = format!(
+            "name = 'wipes'\nclaim = ''\nduration_s = 30\nbrokers.count = {voters}\ntopics.count = 0\n\
+             faults = [{{ action.wipe.down_ms = 500, count = 1, everywhere = true, from_ms = 1000 }}]"
+        );
+        let counts = counts(Distribution::from_toml(&text).unwrap().sample(1));
+        assert_eq!(counts.sum(Category::FaultsFired, "wipe"), expected, "{voters} voters");
+    }
+}

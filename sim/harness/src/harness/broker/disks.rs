@@ -130,6 +130,11 @@ impl Broker {
         }
     }
 
+    /// Whether the disk with the metadata log has ever been replaced.
+    pub(crate) fn has_lost_metadata_disk(&self) -> bool {
+        self.lock().wiped.contains(&0)
+    }
+
     /// The logs on a disk, if the machine has several disks.
     pub(super) fn logs_on(&self, disk: usize) -> Option<BTreeSet<PartitionKey>> {
         self.has_several_disks().then(|| {

@@ -73,8 +73,20 @@ impl Injector {
             self.recorder.disk_of(BrokerId(broker.id), *key).is_none_or(|it| disks.contains(&it))
         };
         let mut wiped = self.logs(broker).into_values().filter(is_wiped);
-        (self.has_damage || self.has_coordinators())
-            && !wiped.all(|key| self.survives(broker, key, &Harm::Removed))
+        (disks.contains(&0) && self.quorum_needs(broker))
+            || (self.has_damage || self.has_coordinators())
+                && !wiped.all(|key| self.survives(broker, key, &Harm::Removed))
+    }
+
+    /// Whether the quorum would not survive the loss of this node's metadata: it has no third voter, or one
+    /// that has lost its own disk has not caught up.
+    fn quorum_needs(&self, broker: &Broker) -> bool {
+        let mut others = self.brokers.iter().filter(|it| it.id != broker.id && self.voters.contains(&it.id));
+        let lags = |other: &Broker| {
+            let has = |last| other.durable_metadata().batches.contains(last);
+            other.has_lost_metadata_disk() && !broker.metadata().batches.last().is_none_or(has)
+        };
+        self.voters.contains(&broker.id) && (self.voters.len() < 3 || others.any(lags))
     }
 
     /// Takes the backup that the fault needs, and lets it age.
