@@ -8,7 +8,9 @@ mod responses;
 
 pub(crate) use counter::Counter;
 pub(crate) use names::variant;
-pub use names::{SUCCESS, TIMED, apis, bucket_behaviours, client_kinds, event_kinds, fault_kinds, rules};
+pub use names::{
+    SUCCESS, TIMED, apis, bucket_behaviours, client_kinds, event_kinds, fault_kinds, is_checker, rules,
+};
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

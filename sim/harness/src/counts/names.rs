@@ -64,8 +64,17 @@ fn prefixed(lists: &[(&str, &[&str])], except: &[&str]) -> Vec<String> {
 
 /// The rules of all checkers.
 pub fn rules() -> Vec<String> {
+    all_rules().iter().map(rule).collect()
+}
+
+/// Whether this is the name of a checker, or the ID of its invariant.
+pub fn is_checker(name: &str) -> bool {
+    all_rules().iter().any(|it| it.checker == name || it.invariant == name)
+}
+
+fn all_rules() -> Vec<RuleCount> {
     let expected = Expected { budget: Usage::default(), voters: 1, calm: true, sound: true };
-    Checkers::of_simulation(&expected).rule_counts().iter().map(rule).collect()
+    Checkers::of_simulation(&expected).rule_counts()
 }
 
 pub(super) fn rule(count: &RuleCount) -> String {

@@ -81,7 +81,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "M", value_parser = positive)]
     pub minutes: Option<f64>,
     /// The invariant or checker that must fail. Can be repeated with --until-failure
-    #[arg(long = "invariant", value_name = "ID")]
+    #[arg(long = "invariant", value_name = "ID", value_parser = checker)]
     pub invariants: Vec<String>,
     /// The seeds from A up to but not including B [default: ten seeds, or as many as --minutes allows]
     #[arg(long, value_name = "A..B", value_parser = range, help_heading = MANY)]
@@ -189,6 +189,13 @@ fn range(text: &str) -> Result<(u64, u64), &'static str> {
     bounds
         .filter(|(from, to)| from < to)
         .ok_or("expected a range of numbers that is not empty, such as 0..100")
+}
+
+fn checker(name: &str) -> Result<String, &'static str> {
+    let is_known = ["panic", super::cores::CHECKER].contains(&name) || sim_harness::counts::is_checker(name);
+    is_known
+        .then(|| name.to_owned())
+        .ok_or("no checker or invariant has this name; see docs/simulator/invariants.md")
 }
 
 #[cfg(test)]

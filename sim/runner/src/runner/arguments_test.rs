@@ -24,7 +24,16 @@ fn name_option_is_separate_from_the_scenario_name() {
 
 #[test]
 fn invalid_command_lines_are_errors() {
-    for words in ["", "run", "run x y", "run x --seeds 5", "run x --seed", "worker x", "check-history"] {
+    for words in [
+        "",
+        "run",
+        "run x y",
+        "run x --seeds 5",
+        "run x --seed",
+        "run x --invariant one_vot",
+        "worker x",
+        "check-history",
+    ] {
         assert!(parse(words).is_err_and(|error| error.use_stderr()), "{words}");
     }
 }

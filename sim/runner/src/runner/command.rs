@@ -83,6 +83,7 @@ fn plan(arguments: &Arguments, known: KnownCauses) -> Plan {
     };
     let cores = std::thread::available_parallelism().map_or(1, |n| n.get());
     Plan {
+        file: arguments.name.ends_with(".toml").then(|| arguments.name.clone()),
         seeds,
         minutes: arguments.minutes,
         jobs: arguments.jobs.unwrap_or(cores),

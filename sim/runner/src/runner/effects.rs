@@ -131,8 +131,21 @@ impl Effects {
         }
     }
 
-    fn required(&self) -> [Unreached; 8] {
+    /// What a scenario asked for, and its runs did not do.
+    pub(super) fn describe_unused(&self) -> impl Iterator<Item = String> {
+        self.drawn_without_effect().into_iter().flat_map(|it| wrapped(it.title, it.names.into_iter()))
+    }
+
+    fn drawn_without_effect(&self) -> [Unreached; 2] {
         let kinds = |category| self.counts.of(category).map(|(name, _)| first_part(name).to_owned());
+        [
+            self.unreached("clients without an effect", kinds(Category::Clients), Category::ClientSuccesses),
+            self.unreached("faults that never fired", kinds(Category::FaultsDrawn), Category::FaultsFired),
+        ]
+    }
+
+    fn required(&self) -> [Unreached; 8] {
+        let [idle_clients, unfired_faults] = self.drawn_without_effect();
         let always_fails = |api: &String| {
             let responses = |name: &str| self.counts.sum(Category::Responses, name);
             api != NEEDS_PLUGIN && responses(api) > 0 && responses(&format!("{api}/{SUCCESS}")) == 0
@@ -160,9 +173,9 @@ impl Effects {
                 title: "APIs that always failed",
                 names: counts::apis().into_iter().filter(always_fails).collect(),
             },
-            self.unreached("clients without an effect", kinds(Category::Clients), Category::ClientSuccesses),
+            idle_clients,
             self.unreached("client requests that always failed", failing, Category::ClientSuccesses),
-            self.unreached("faults that never fired", kinds(Category::FaultsDrawn), Category::FaultsFired),
+            unfired_faults,
             self.unreached("checkers that evaluated no rule", checkers, Category::Rules),
         ]
     }

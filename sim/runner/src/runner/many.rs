@@ -4,6 +4,8 @@
 //! scenario. A job keeps its long-lived worker for all its runs, so `--twice` also finds state that one
 //! scenario leaks into another.
 
+use super::checkout::run_command;
+use super::effects::Effects;
 use super::input::Input;
 use super::known::KnownCauses;
 use super::one::{CountedResult, panicked};
@@ -12,7 +14,7 @@ use super::results::ResultsFile;
 use super::source::Source;
 use super::totals::Totals;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
-use super::{coverage, regressions};
+use super::{coverage, printable, regressions};
 use sim_checkers::checkers::Violation;
 use sim_scenario::scenario::Scenario;
 use std::ops::Range;
@@ -23,6 +25,8 @@ use std::time::{Duration, Instant};
 /// Which seeds to run, and how.
 #[derive(Clone, Debug)]
 pub struct Plan {
+    /// The scenario's path, if the command has that in place of a name.
+    pub file: Option<String>,
     /// The seeds, as a half-open range.
     pub seeds: Range<u64>,
     /// Optional limit on the processor time of each scenario, in minutes.
@@ -199,6 +203,7 @@ struct SuiteState {
     /// When its first run started.
     began: Option<Instant>,
     totals: Totals,
+    effects: Effects,
     failures: usize,
 }
 
@@ -219,7 +224,8 @@ impl Progress<'_> {
                 run.input.scenario().is_none_or(|it| !it.expected.contains(&violation.invariant))
             });
             run.known = self.plan.known.mark(run.input.scenario(), &mut run.counted);
-            let SuiteState { began, totals, .. } = &mut self.states[id.suite];
+            let SuiteState { began, totals, effects, .. } = &mut self.states[id.suite];
+            effects.add(&run.counted);
             totals.add(&run.counted.result);
             totals.wall_s = began.map_or(0.0, |began| began.elapsed().as_secs_f64());
             let minutes = totals.cpu_nanos as f64 / 60e9;
@@ -254,7 +260,9 @@ impl Progress<'_> {
             print(lines);
         } else if let Some(first) = result.violations.first() {
             print(&run.counted.describe_failure());
-            print(&format!("  replay: {}", run.counted.replay_command()));
+            let of_file = |file: &String| format!("{} {} --seed {seed}", run_command(), printable(file));
+            let replay = plan.file.as_ref().map_or_else(|| run.counted.replay_command(), of_file);
+            print(&format!("  replay: {replay}"));
             if let Some(scenario) = run.input.scenario() {
                 print(&format!("  scenario: {}", keep(scenario, &plan.keep)?.display()));
             }
@@ -279,12 +287,15 @@ impl Progress<'_> {
     }
 
     fn report_suite(&mut self, index: usize) -> Result<(), String> {
-        let SuiteState { totals, failures, .. } = &self.states[index];
+        let SuiteState { totals, effects, failures, .. } = &self.states[index];
         match &self.suites[index] {
             Suite::Seeds(source) => {
                 if let Source::Core(core) = source {
                     (self.print)(&totals.summary_of_core(core.name()));
                     return Ok(());
+                }
+                if self.suites.len() == 1 {
+                    effects.describe_unused().for_each(|line| (self.print)(&line));
                 }
                 (self.print)(&totals.summary(source.name()));
                 if self.plan.ledger {

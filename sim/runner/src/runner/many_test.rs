@@ -15,6 +15,7 @@ fn run_suites(
 ) -> (Result<usize, String>, Vec<String>) {
     let dir = tempfile::tempdir().unwrap();
     let mut plan = Plan {
+        file: None,
         seeds: 0..1,
         minutes: None,
         jobs: 1,

@@ -16,11 +16,11 @@ use super::old_keys::{self, OldKeys};
 use super::quiet_period::QuietPeriod;
 use super::schedulers::Schedulers;
 use super::security::SecurityDistribution;
-use super::settings::{SettingsDistribution, check_range};
+use super::settings::{NODES_MAX, SettingsDistribution, check_range};
 use super::stalls::Stalls;
 use super::tiering::TieringDistribution;
 use super::transactions::TransactionsDistribution;
-use super::{BrokerParams, Scenario, TopicSpec, Topology};
+use super::{BrokerParams, ClientKind, Scenario, TopicSpec, Topology};
 use crate::scenario::load::Load;
 use crate::{COMPACTED, Usage};
 use model::config::{Lookup, Scope, lookup};
@@ -84,7 +84,7 @@ pub struct Distribution {
 
 /// An inclusive range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(from = "RangeForm")]
+#[serde(try_from = "RangeForm")]
 pub(super) struct Range(pub(super) u64, pub(super) u64);
 
 #[derive(Deserialize)]
@@ -94,11 +94,14 @@ enum RangeForm {
     Two([u64; 2]),
 }
 
-impl From<RangeForm> for Range {
-    fn from(form: RangeForm) -> Range {
+impl TryFrom<RangeForm> for Range {
+    type Error = &'static str;
+
+    fn try_from(form: RangeForm) -> Result<Range, &'static str> {
         match form {
-            RangeForm::One(n) => Range(n, n),
-            RangeForm::Two([low, high]) => Range(low.min(high), high),
+            RangeForm::One(n) => Ok(Range(n, n)),
+            RangeForm::Two([low, high]) if low <= high => Ok(Range(low, high)),
+            RangeForm::Two(_) => Err("a range must begin with its lower number"),
         }
     }
 }
@@ -207,6 +210,13 @@ impl Distribution {
             fault.validate().map_err(|why| format!("fault {n}: {why}"))?;
         }
         distribution.scheduler.iter().try_for_each(Schedulers::validate)?;
+        let Distribution { brokers, topics, .. } = &distribution;
+        check_range("brokers.count", brokers.count.1, 1..=NODES_MAX)?;
+        if topics.partitions.0 == 0 {
+            return Err("topics.partitions must be at least 1".into());
+        }
+        check_configs(Scope::Broker, &brokers.configs).map_err(|why| format!("brokers.configs: {why}"))?;
+        check_configs(Scope::Topic, &topics.configs).map_err(|why| format!("topics.configs: {why}"))?;
         OldKeys::take(
             &mut distribution.brokers.configs.clone(),
             distribution.settings.sample(&mut Stream::new(0, "settings"))?,
@@ -280,6 +290,7 @@ impl Distribution {
             transactions: None,
             expected: Vec::new(),
         };
+        permit_short_sessions(&mut scenario);
         self.quiet.iter().for_each(|quiet| quiet.add_to(&mut scenario, &mut stream("quiet")));
         scenario.validate_settings()?;
         self.transactions.iter().for_each(|transactions| transactions.add_to(&mut scenario, &stream));
@@ -298,6 +309,22 @@ impl Distribution {
             self.scheduler.as_ref().and_then(|all| all.sample(&mut stream("scheduler"), &scenario));
         scenario.validate().map(|()| scenario)
     }
+}
+
+/// The sessions of the members are shorter than a broker permits by default.
+fn permit_short_sessions(scenario: &mut Scenario) {
+    if scenario.clients.iter().any(|client| matches!(client.kind, ClientKind::Member { .. })) {
+        scenario.brokers.configs.entry("group.min.session.timeout.ms".into()).or_insert("100".into());
+    }
+}
+
+/// Rejects invalid values, and the names with which no topic could be created.
+fn check_configs(scope: Scope, configs: &BTreeMap<String, String>) -> Result<(), String> {
+    configs.iter().try_for_each(|(name, value)| match lookup(scope, name) {
+        Lookup::Known(entry) => entry.parse(value).map(drop).map_err(|error| error.to_string()),
+        _ if scope == Scope::Topic => Err(format!("topics have no config {name:?}")),
+        _ => Ok(()),
+    })
 }
 
 impl Brokers {

@@ -1,7 +1,6 @@
 //! Tests that every file in `scenarios/` samples valid scenarios, deterministically.
 
 use super::*;
-use crate::scenario::ClientKind;
 
 fn files() -> Vec<(String, Distribution)> {
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios");
@@ -82,4 +81,28 @@ fn adding_repeaters_does_not_change_other_clients() {
     more.retain(|client| !matches!(client.kind, ClientKind::DuplicateProducer { .. }));
     assert_eq!(more.len(), count - 2);
     assert_eq!(more, clients(""));
+}
+
+#[test]
+fn value_that_no_run_could_use_is_rejected_with_its_cause() {
+    for (line, cause) in [
+        ("topics.configs.'cleanup.polcy' = 'compact'", "topics have no config \"cleanup.polcy\""),
+        ("topics.configs.'cleanup.policy' = 'compacted'", "cleanup.policy"),
+        ("brokers.configs.'num.io.threads' = 'many'", "num.io.threads"),
+        ("topics.partitions = [0, 2]", "at least 1"),
+        ("brokers.count = 0", "brokers.count"),
+        ("duration_s = [5, 2]", "lower number"),
+    ] {
+        let why = Distribution::from_toml(&format!("name = 'any'\nclaim = ''\n{line}")).unwrap_err();
+        assert!(why.contains(cause), "{why}");
+    }
+}
+
+#[test]
+fn brokers_permit_the_sessions_of_members_unless_the_file_sets_the_limit() {
+    for (line, expected) in [("", "100"), ("brokers.configs.'group.min.session.timeout.ms' = '400'", "400")] {
+        let text = format!("name = 'any'\nclaim = ''\nload.members = 1\n{line}");
+        let configs = Distribution::from_toml(&text).unwrap().sample(1).brokers.configs;
+        assert_eq!(configs["group.min.session.timeout.ms"], expected);
+    }
 }

@@ -30,7 +30,7 @@ impl Corpus {
 
     pub(super) fn parse(text: &str) -> Result<Corpus, String> {
         let mut corpus = Corpus::default();
-        for (number, line) in (1..).zip(text.lines()) {
+        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
             let error = || format!("line {number}: expected a positive weight, a name and perhaps a seed");
             corpus.add(line).ok_or_else(error)?;
         }
