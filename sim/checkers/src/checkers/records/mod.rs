@@ -2,7 +2,7 @@
 //!
 //! The leaders report each batch before they write it, and the metadata log gives the topics and their
 //! configs. So the model knows every log that was written, and compares with it each response, disk and
-//! object. Its three rules are the checkers [`records_kept`], [`one_log`] and [`all_served`].
+//! object. Its three rules are the checkers `records_kept`, `one_log` and `all_served`.
 //! `docs/simulator/records.md` explains them.
 
 pub mod all_served;
