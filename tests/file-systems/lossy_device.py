@@ -53,7 +53,7 @@ class Device:
         self.unflushed: list[tuple[int, bytes, bytes]] = []
         self.has_power = True
         self.cut: Cut | None = None
-        self.cut_deadline = 0.0
+        self.cut_deadline = self.flush_seconds = 0.0
         self.bad_sectors: list[int] = []
         self.counts: collections.Counter[str] = collections.Counter()
 
@@ -74,6 +74,8 @@ class Device:
         self.count_request("write")
 
     def flush(self) -> None:
+        if self.flush_seconds:
+            time.sleep(self.flush_seconds)
         self.count_request("flush")
         self.unflushed.clear()
 
@@ -114,6 +116,8 @@ class Device:
                 self.cut, self.cut_deadline = Cut(**fields), time.monotonic() + CUT_TIMEOUT_SECONDS
             case ["power-on"]:
                 self.has_power = True
+            case ["flush-seconds", seconds]:
+                self.flush_seconds = seconds
             case ["bad-sectors", positions]:
                 self.bad_sectors = positions
             case other:

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import fcntl
 import json
+import random
 import struct
 import subprocess
 import sys
@@ -14,6 +15,7 @@ from typing import Any
 
 import lossy_device
 from loop_mount import BLOCK_BYTES, MKFS, LoopMount, private_directory, run
+from lossy_device import SECTOR_BYTES, WRITE_BYTES_MAX
 
 FIBMAP = 1
 # The checksum of ext4's superblock covers two sectors, so a tear between them would need a run of e2fsck.
@@ -47,6 +49,16 @@ class LossyMount(LoopMount):
 
     def schedule(self, cut: lossy_device.Cut) -> None:
         self._call("cut", dataclasses.asdict(cut))
+
+    def schedule_random(self, rng: random.Random, pid: int, counts_max: dict[str, int]) -> None:
+        """Schedules a cut during one of the next requests of a kind, and a random loss."""
+        request, count_max = rng.choice(list(counts_max.items()))
+        survival = rng.choice([0, 0.1, 0.5, 0.9, 0.99])
+        unit = rng.choice([SECTOR_BYTES, SECTOR_BYTES, BLOCK_BYTES, WRITE_BYTES_MAX])
+        self.schedule(lossy_device.Cut(request, rng.randint(1, count_max), survival, unit, pid))
+
+    def delay_flushes(self, seconds: float) -> None:
+        self._call("flush-seconds", seconds)
 
     def wait_for_cut(self) -> None:
         """After the cut, all requests fail until `remount`."""

@@ -27,7 +27,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from loop_mount import BLOCK_BYTES, run
-from lossy_device import SECTOR_BYTES, WRITE_BYTES_MAX, Cut
+from lossy_device import SECTOR_BYTES, Cut
 from lossy_mount import LossyMount, lossy_mount
 from node import SMALL_FILES, UNBUFFERED, Node, buffered
 from segment_files import acknowledged_but_not_in_segments, journal_files, segments
@@ -73,10 +73,7 @@ class Fixture:
         self.check()
 
     def schedule_cut(self) -> None:
-        request, count_max = self.random.choice([("write", 200), ("flush", 30)])
-        survival = self.random.choice([0, 0.1, 0.5, 0.9, 0.99])
-        unit = self.random.choice([SECTOR_BYTES, SECTOR_BYTES, BLOCK_BYTES, WRITE_BYTES_MAX])
-        self.disk.schedule(Cut(request, self.random.randint(1, count_max), survival, unit, self.node.process.pid))
+        self.disk.schedule_random(self.random, self.node.process.pid, {"write": 200, "flush": 30})
 
     def reboot_after_cut(self) -> None:
         self.disk.wait_for_cut()

@@ -29,7 +29,7 @@ pub trait Environment: Send + Sync + 'static {
     /// Creates a timer on the monotonic clock.
     fn timer(self: Arc<Self>) -> Timer;
 
-    /// Runs `future` as a new task.
+    /// Runs the reader or the writer of a connection as a new task.
     fn spawn(&self, name: &'static str, future: BoxFuture<'static, ()>) -> Abort;
 
     /// Runs `future` as a new task that cannot be aborted.
@@ -175,7 +175,7 @@ impl<R: Runtime> Environment for Process<R> {
 
     fn spawn(&self, name: &'static str, future: BoxFuture<'static, ()>) -> Abort {
         // A task's handle need not be `Sync`.
-        let task = Locked::new(self.0.spawn(name, future));
+        let task = Locked::new(self.0.spawn(name, self.0.inline(future)));
         Box::new(move || task.with(|task| task.abort()))
     }
 

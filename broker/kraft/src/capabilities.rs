@@ -21,6 +21,8 @@ pub enum Capability {
     History = 1 << 4,
     /// A controller rejects the changes that would lose a protected topic's records.
     ProtectedTopics = 1 << 5,
+    /// A leader reads a follower's durable offset, so the follower may fetch during its fsync.
+    DurableOffsets = 1 << 6,
 }
 
 /// The capabilities of the releases up to 0.3.0, which advertise none.
@@ -30,7 +32,10 @@ const UNADVERTISED: i64 = Capability::BrokerEnvelope as i64
     | Capability::IncompleteReplicas as i64;
 
 /// The capabilities of this release.
-pub const OWN: i64 = UNADVERTISED | Capability::History as i64 | Capability::ProtectedTopics as i64;
+pub const OWN: i64 = UNADVERTISED
+    | Capability::History as i64
+    | Capability::ProtectedTopics as i64
+    | Capability::DurableOffsets as i64;
 
 impl Capability {
     /// Whether the node that sent `response` has this capability.

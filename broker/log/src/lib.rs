@@ -80,8 +80,9 @@ pub use evidence::{Action, Defect, is_log_start_exact};
 pub use export::{ExportedSegment, SealedSegments};
 pub use inspect::inspect;
 pub use journal::{
-    JournalDone, JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReplay, JournalReport,
-    JournalTicket, JournalUpkeep, JournalWriter, OnLoss, Replayed, RestoreError, UpkeepDone, inspect_journal,
+    FrameWrite, JournalDone, JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReplay,
+    JournalReport, JournalTicket, JournalUpkeep, JournalWriter, OnLoss, Replayed, RestoreError, UpkeepDone,
+    inspect_journal,
 };
 pub use log::Log;
 pub use log_start::{Removal, Removed};

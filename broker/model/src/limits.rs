@@ -237,6 +237,11 @@ limits! {
     /// The stale elements that the tail cache's eviction order may have before it is swept, beyond one for
     /// each live one.
     tail_cache_stale_entries: usize = 64, small 1..=4;
+    /// The bytes of a connection's produce requests that may wait in the shards while it reads the next.
+    unapplied_produce_bytes: usize = 256 << 10, small 100..=2000;
+    /// Microseconds that a write of the journal must take for a follower to fetch during its fsync. A shorter
+    /// wait is not worth a further request.
+    early_fetch_micros: u64 = 2000, small 1..=50;
     /// KiB of a fetcher's responses that a shard has not applied yet. A larger response waits for all others.
     fetcher_pending_kib: usize = 8 << 10, small 1..=16;
     /// Partitions in one request for ISR changes, transaction markers or the logs' ends before an unclean

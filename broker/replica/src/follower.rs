@@ -9,8 +9,9 @@
 //! ```
 //!
 //! In durable mode the fetch offset tells the leader that all earlier records are fsynced, so the follower
-//! has no fetch position between an append and its fsync. A [`Follower`] covers one leader epoch; the caller
-//! creates a new one for each epoch.
+//! has no fetch position between an append and its fsync. It has an *early position* then, for a fetch that
+//! also carries the durable end. A [`Follower`] covers one leader epoch; the caller creates a new one for
+//! each epoch.
 
 use crate::divergence::{self, DivergentRecords};
 use crate::leader::{Advance, Ends};
@@ -126,11 +127,19 @@ impl Follower {
         self.leader.filter(|_| can_fetch).map(|_| self.ends.log.0)
     }
 
+    /// The fetch offset while this leader's records await an fsync. The fetch must carry the durable end.
+    pub fn early_position(&self) -> Option<Offset> {
+        (self.has_appended && self.position().is_none()).then_some(self.ends.log.0)
+    }
+
     /// Decides how to apply a fetch response of this epoch. A response for an offset other than the current
-    /// position is stale and is ignored.
+    /// position is stale and is ignored. At an early position, all but a plain append wait for the fsync.
     pub fn handle_response(&self, response: &LeaderResponse) -> FollowerAction {
         if self.position() != Some(response.from) {
-            return FollowerAction::Nothing;
+            let continues =
+                matches!(response.found, FetchOutcome::Records { first } if first >= Some(response.from));
+            let is_early = self.early_position() == Some(response.from);
+            return if is_early && continues { FollowerAction::Append } else { FollowerAction::Nothing };
         }
         match response.found {
             FetchOutcome::Records { first } if self.may_diverge_below(response.start) => match first {

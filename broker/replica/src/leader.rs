@@ -15,7 +15,9 @@
 //!
 //! Each member of the maximal ISR (`membership.rs`) contributes one offset. The leader contributes its
 //! durable end or its log end, depending on the durability mode. A follower contributes its fetch offset,
-//! which in durable mode it raises only after an fsync. The high watermark is the minimum, and never
+//! or its durable end if it fetches during its fsync.
+//!
+//! The high watermark is the minimum, and never
 //! decreases. It does not advance while the ISR is smaller than `min.insync.replicas`, so replicas that leave
 //! the ISR then have all committed records and may be elected later (KIP-966).
 
@@ -329,13 +331,17 @@ impl Leader {
             fetched.from,
             self.ends.log
         );
+        assert!(
+            fetched.durable <= fetched.from,
+            "follower {follower} is durable beyond its log: {fetched:?}"
+        );
         let remote = self.followers.get_mut(&follower).ok_or(FollowerFetchError::NotAReplica)?;
         if remote.is_stale_epoch(fetched.broker) {
             return Err(FollowerFetchError::Replaced);
         }
         remote.fetched(fetched, self.ends.log, now);
         let mut step = self.after_input(now);
-        let has_all = fetched.from >= self.high_watermark && fetched.from >= self.epoch_start;
+        let has_all = fetched.durable >= self.high_watermark && fetched.durable >= self.epoch_start;
         let joins = has_all && fetched.start >= self.ends.start && fetched.eligible;
         if joins && self.proposal().is_none() && !self.isr().contains(follower) {
             let members = self.isr().members().chain([follower]).collect();

@@ -26,7 +26,13 @@ fn moved(from: i64, to: i64) -> Option<Advance> {
 }
 
 fn at(from: i64) -> Fetched {
-    Fetched { from: Offset(from), start: Offset(0), broker: Some(BrokerEpoch(7)), eligible: true }
+    Fetched {
+        from: Offset(from),
+        durable: Offset(from),
+        start: Offset(0),
+        broker: Some(BrokerEpoch(7)),
+        eligible: true,
+    }
 }
 
 fn proposed(step: &Step) -> Option<Vec<i32>> {
@@ -338,4 +344,34 @@ fn low_watermark_is_lowest_log_start_of_live_replicas() {
     leader.start_moved(Offset(5));
     let _ = leader.follower_fetched(OTHER, &Fetched { start: Offset(5), ..at(9) }, NOW).unwrap();
     assert_eq!(leader.low_watermark(|_| true), Some(Offset(5)));
+}
+
+/// Appends and fsyncs one record every 100 ms for a minute. The follower fetches each, and reports
+/// `durable_at` of that offset. Returns the leader and its last proposal.
+fn under_load(isr: &[BrokerId], durable_at: impl Fn(i64) -> i64) -> (Leader, Option<Vec<i32>>) {
+    let (mut leader, mut last) =
+        (leader(Durability::Durable, Isr::new(&[ME, OTHER], isr, 1), ends(0, 9, 9)), None);
+    for end in 10..610 {
+        let now = later(end as u64 * 100 - 1000);
+        _ = leader.local_appended(LogEnd(Offset(end)), now);
+        _ = leader.local_synced(DurableEnd(Offset(end)), now);
+        let fetched = Fetched { durable: Offset(durable_at(end - 1)), ..at(end - 1) };
+        let step = leader.follower_fetched(OTHER, &fetched, now).unwrap().then(leader.tick(now));
+        last = proposed(&step).or(last);
+    }
+    (leader, last)
+}
+
+#[test]
+fn follower_that_fetches_ahead_of_its_fsyncs_stays_in_sync_and_counts_with_its_durable_end() {
+    let (leader, proposal) = under_load(&[ME, OTHER], |from| from - 3);
+    assert_eq!((leader.high_watermark(), proposal), (Offset(605), None));
+}
+
+#[test]
+fn follower_whose_disk_hangs_leaves_the_isr_and_does_not_join_it_although_it_fetches() {
+    let (member, proposal) = under_load(&[ME, OTHER], |_| 9);
+    assert_eq!((member.high_watermark(), proposal), (Offset(9), Some(vec![1])));
+    let (outside, proposal) = under_load(&[ME], |_| 8);
+    assert_eq!((outside.high_watermark(), proposal), (Offset(609), None));
 }

@@ -2,7 +2,7 @@
 //!
 //! A follower is caught up when it fetches from the leader's log end. Under constant load that never happens,
 //! so a follower that reaches the log end of its previous fetch counts as caught up at the time of that
-//! fetch.
+//! fetch. If it fetches during its fsync, that counts only once it reports those records as durable.
 
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, LogEnd, Offset};
@@ -14,9 +14,11 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The follower's state as reported by one fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fetched {
-    /// The fetch offset, which is the follower's log end offset. All earlier records are as durable as the
-    /// topic's mode requires, and the leader has checked that they do not diverge.
+    /// The fetch offset, which is the follower's log end offset. The leader has checked that the earlier
+    /// records do not diverge.
     pub from: Offset,
+    /// The offset below which its records are as durable as the topic's mode requires. At most `from`.
+    pub durable: Offset,
     /// The follower's log start offset.
     pub start: Offset,
     /// The follower's broker epoch; `None` before version 15 of Fetch.
@@ -29,7 +31,7 @@ pub struct Fetched {
 /// The leader's state for one follower.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FollowerProgress {
-    /// The follower's log end offset; `None` until it has fetched in this epoch.
+    /// The end of the follower's durable records; `None` until it has fetched in this epoch.
     end: Option<Offset>,
     start: Offset,
     broker: Option<BrokerEpoch>,
@@ -38,8 +40,10 @@ pub(crate) struct FollowerProgress {
     caught_up: Option<Instant>,
     /// Time of the last fetch, and the leader's log end at that time.
     last: Option<(Instant, LogEnd)>,
-    /// Whether the follower was caught up as of its last fetch.
-    keeps_pace: bool,
+    /// The oldest log end of the leader that the follower has fetched and not made durable, with its time.
+    unconfirmed: Option<(Offset, Instant)>,
+    /// The last fetch that has shown the follower to be caught up, unless it has fallen behind since.
+    kept_pace_at: Option<Instant>,
 }
 
 impl FollowerProgress {
@@ -52,11 +56,12 @@ impl FollowerProgress {
             eligible: false,
             caught_up: in_sync.then_some(now),
             last: None,
-            keeps_pace: false,
+            unconfirmed: None,
+            kept_pace_at: None,
         }
     }
 
-    /// The follower's log end offset, if it has fetched.
+    /// The end of the follower's durable records, if it has fetched.
     pub(crate) fn end(&self) -> Option<Offset> {
         self.end
     }
@@ -97,14 +102,18 @@ impl FollowerProgress {
             // The state of the previous incarnation does not apply to this one's log.
             *self = FollowerProgress::new(false, now);
         }
-        let caught_up = if fetched.from >= log.0 {
-            Some(now)
+        let reached = if fetched.from >= log.0 {
+            Some((log.0, now))
         } else {
-            self.last.filter(|(_, end)| fetched.from >= end.0).map(|(at, _)| at)
+            self.last.filter(|(_, end)| fetched.from >= end.0).map(|(at, end)| (end.0, at))
         };
-        self.keeps_pace = caught_up.is_some();
+        let is_durable = |(end, _): &(Offset, Instant)| fetched.durable >= *end;
+        let earlier = self.unconfirmed.take_if(|it| is_durable(it));
+        let caught_up = reached.filter(is_durable).or(earlier).map(|(_, at)| at);
+        self.unconfirmed = self.unconfirmed.or(reached.filter(|it| !is_durable(it)));
+        self.kept_pace_at = reached.and(caught_up.map(|_| now).or(self.kept_pace_at));
         self.caught_up = self.caught_up.max(caught_up);
-        self.end = Some(fetched.from);
+        self.end = Some(fetched.durable);
         self.start = fetched.start;
         self.broker = fetched.broker.or(self.broker);
         self.eligible = fetched.eligible;
@@ -118,8 +127,7 @@ impl FollowerProgress {
 
     /// When the follower stops counting as about to join, unless it fetches again.
     pub(crate) fn join_deadline(&self) -> Option<Instant> {
-        let (at, _) = self.last.filter(|_| self.eligible && self.keeps_pace)?;
-        Some(at + JOIN_TIMEOUT)
+        self.kept_pace_at.filter(|_| self.eligible).map(|at| at + JOIN_TIMEOUT)
     }
 
     /// Whether the follower is at the log end, or was caught up at most `lag_max` ago.

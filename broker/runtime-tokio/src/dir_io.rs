@@ -14,6 +14,9 @@ use tokio::sync::Semaphore;
 
 /// Threads for directory operations and single fsyncs, beyond those for group commits and the shards' writes.
 const OTHER_THREADS: usize = 16;
+/// Threads for the journal's writes: one for each in flight, and as many that poll the tasks of a finished
+/// one.
+const JOURNAL_THREADS: usize = 8;
 /// Threads for fsyncs that yield to the journal.
 const BACKGROUND_THREADS: usize = 8;
 
@@ -81,7 +84,7 @@ impl DirIo {
         // This count follows the CPU quota of the process's cgroup.
         let limits = ThreadLimits::for_cores(std::thread::available_parallelism().map_or(1, NonZero::get));
         Ok(DirIo {
-            journal: ThreadPool::new("tidemark-journal", 1)?,
+            journal: ThreadPool::new("tidemark-journal", JOURNAL_THREADS)?,
             reads: ThreadPool::new("tidemark-read", limits.reads)?,
             writes: ThreadPool::new("tidemark-write", limits.writes)?,
             sync_threads: Semaphore::new(limits.syncs).into(),

@@ -2,7 +2,6 @@
 
 use crate::errno::uninterrupted;
 use bytes::Bytes;
-use rustix::fd::BorrowedFd;
 use rustix::io::{Errno, Result};
 use std::cell::RefCell;
 
@@ -16,8 +15,11 @@ thread_local! {
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
+/// A system call that writes bytes at an offset.
+pub(crate) type WriteCall<'a> = &'a dyn Fn(&[u8], u64) -> Result<usize>;
+
 /// Writes the parts through an aligned buffer. It fails with `INVAL` if the device needs larger blocks.
-pub(crate) fn write(fd: BorrowedFd<'_>, mut offset: u64, parts: &[Bytes]) -> Result<()> {
+pub(crate) fn write(call: WriteCall<'_>, mut offset: u64, parts: &[Bytes]) -> Result<()> {
     let len = parts.iter().map(Bytes::len).sum::<usize>().clamp(BLOCK, WRITE_BYTES_MAX);
     BUFFER.with_borrow_mut(|memory| {
         if memory.len() < len + BLOCK {
@@ -31,18 +33,18 @@ pub(crate) fn write(fd: BorrowedFd<'_>, mut offset: u64, parts: &[Bytes]) -> Res
                 buffer[filled..][..now.len()].copy_from_slice(now);
                 (filled, part) = (filled + now.len(), later);
                 if filled == len {
-                    write_all(fd, &mut offset, buffer)?;
+                    write_all(call, &mut offset, buffer)?;
                     filled = 0;
                 }
             }
         }
-        write_all(fd, &mut offset, &buffer[..filled])
+        write_all(call, &mut offset, &buffer[..filled])
     })
 }
 
-fn write_all(fd: BorrowedFd<'_>, offset: &mut u64, mut bytes: &[u8]) -> Result<()> {
+fn write_all(call: WriteCall<'_>, offset: &mut u64, mut bytes: &[u8]) -> Result<()> {
     while !bytes.is_empty() {
-        match uninterrupted(|| rustix::io::pwrite(fd, bytes, *offset))? {
+        match uninterrupted(|| call(bytes, *offset))? {
             0 => return Err(Errno::IO),
             written => (*offset, bytes) = (*offset + written as u64, &bytes[written..]),
         }

@@ -1,9 +1,10 @@
-//! An open file. Reads from the page cache run on the worker thread, and all other calls on the log
+//! An open file. Reads from the page cache run on the caller's thread, and all other calls on the log
 //! directory's threads. That includes every write: the kernel blocks one for as long as the file system is
 //! frozen, or the process has too many dirty pages.
 
 use crate::buffers::PooledBuffer;
 use crate::dir_io::DirIo;
+use crate::direct_io::WriteCall;
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::platform::Platform;
 use crate::read_ahead::ReadAhead;
@@ -46,7 +47,7 @@ pub(crate) struct OpenFile {
     fd: Option<OwnedFd>,
     target: FsyncTarget,
     /// Whether writes bypass the page cache. The first durable write finds out.
-    is_direct: OnceLock<bool>,
+    is_direct: Mutex<Option<bool>>,
     /// Contains the pages that were written through this descriptor and not sent to the device. It only
     /// serves to pace the writeback.
     dirty: Mutex<Range<u64>>,
@@ -197,8 +198,7 @@ impl File for TokioFile {
         let open = self.open.clone();
         let write = move || {
             let (began, bytes) = (Instant::now(), parts.iter().map(|part| part.len() as u64).sum());
-            open.write_direct(offset, &parts)?;
-            open.sync()?;
+            open.write_durably(offset, &parts)?;
             open.io.pacing.journal_written(bytes, began.elapsed());
             Ok(())
         };
@@ -214,7 +214,8 @@ impl File for TokioFile {
             let parts = vec![Bytes::from_static(&ZEROS); (len / PAGE) as usize];
             self.blocking(move |open| {
                 let _permit = permit;
-                open.write_direct(start, &parts)
+                let call = |bytes: &[u8], at| rustix::io::pwrite(open.fd(), bytes, at);
+                open.write_direct(&call, start, &parts).unwrap_or_else(|| open.write(start, &parts))
             })
             .await?;
             start += len;
@@ -301,17 +302,35 @@ impl OpenFile {
         self.dirty().clone()
     }
 
-    /// Writes whole blocks, through the page cache only if the file system or the device requires that.
-    fn write_direct(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
+    /// In the page cache, one fsync could take the error of another write. [`OpenFile::sync`] allows for
+    /// that.
+    fn write_durably(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
+        let call = |bytes: &[u8], at| {
+            self.io.fsyncs.time(|| self.platform().write_direct_durably(self.fd(), bytes, at))
+        };
+        self.write_direct(&call, offset, parts)
+            .unwrap_or_else(|| self.write(offset, parts).and_then(|()| self.sync()))
+    }
+
+    /// Writes whole blocks. Returns `None` if the file system or the device requires the page cache.
+    fn write_direct(
+        &self,
+        call: WriteCall<'_>,
+        offset: u64,
+        parts: &[Bytes],
+    ) -> Option<Result<(), DiskError>> {
+        let mut is_direct = self.is_direct.lock().expect("no holder panics");
         let enable = || !self.io.is_remote && self.platform().set_direct(self.fd(), true).is_ok();
-        if *self.is_direct.get_or_init(enable) {
-            match direct_io::write(self.fd(), offset, parts) {
-                Err(Errno::INVAL) => self.platform().set_direct(self.fd(), false),
-                written => return written.map_err(|errno| self.error("write", errno)),
+        is_direct.get_or_insert_with(enable).then_some(())?;
+        drop(is_direct);
+        let written = match direct_io::write(call, offset, parts) {
+            Err(Errno::INVAL | Errno::OPNOTSUPP) => {
+                *self.is_direct.lock().expect("no holder panics") = Some(false);
+                Err(self.platform().set_direct(self.fd(), false).err()?)
             }
-            .map_err(|errno| self.error("write", errno))?;
-        }
-        self.write(offset, parts)
+            written => written,
+        };
+        Some(written.map_err(|errno| self.error("write", errno)))
     }
 
     /// Queues the dirty pages in `range` for the device.

@@ -4,6 +4,7 @@
 //! lib.rs            TokioRuntime: clock, randomness and tasks
 //! threads.rs        thread counts, and the entry point into the runtime
 //! thread_pool.rs    threads for one kind of blocking call
+//! inline.rs         polls a request's tasks on the thread that wakes them
 //! lookups.rs        name lookups
 //! net.rs            TCP with Nagle's algorithm off
 //! disk.rs           the data directory: directory operations and locks
@@ -44,6 +45,7 @@ mod file;
 mod file_range;
 mod fsync;
 mod host;
+mod inline;
 mod lookups;
 mod net;
 mod platform;
@@ -194,6 +196,14 @@ impl Runtime for TokioRuntime {
         F: Future<Output = ()> + Send + 'static,
     {
         drop(self.shared.handle.spawn(threads::boxed(future)));
+    }
+
+    fn inline<F>(&self, future: F) -> impl Future<Output = F::Output> + Send + use<F>
+    where
+        F: Future + Send + 'static,
+        F::Output: Send + 'static,
+    {
+        inline::wrap(self.shared.handle.clone(), future)
     }
 
     async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {

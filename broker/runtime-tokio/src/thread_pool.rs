@@ -3,7 +3,12 @@
 //! A pool always has one thread. If the system denies a further one (`pids.max`, `ulimit -u`), the call waits
 //! for the threads that exist. tokio's pool does not serve here: it becomes empty when it is idle, and panics
 //! if it then cannot start a thread.
+//!
+//! After a call, its thread polls the tasks that the result wakes (`inline`). It also takes the first call
+//! that those start in the same pool.
 
+use crate::inline;
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -14,6 +19,11 @@ use tokio::sync::oneshot;
 
 /// The time without a call after which a thread exits, unless it is the last.
 const IDLE_MAX: Duration = Duration::from_secs(10);
+
+thread_local! {
+    /// The pool whose next call this thread will take, so that no other thread has to be woken.
+    static RETURNS_TO: Cell<*const Shared> = const { Cell::new(std::ptr::null()) };
+}
 
 /// A further thread starts when a call needs it. At the limit, further calls are queued.
 pub(crate) struct ThreadPool(Arc<Shared>);
@@ -32,12 +42,14 @@ struct Shared {
 #[derive(Default)]
 struct State {
     /// Size limit: the operations that the pool's users have in progress.
-    calls: VecDeque<Box<dyn FnOnce() + Send>>,
+    calls: VecDeque<QueuedCall>,
     threads: usize,
     /// The threads that are in a call. Each of the others checks `calls` before it waits or exits.
     busy: usize,
     is_shut_down: bool,
 }
+
+type QueuedCall = Box<dyn FnOnce(&Shared) + Send>;
 
 /// A call that has been started. It goes on if this is dropped.
 pub(crate) struct Call<T>(oneshot::Receiver<thread::Result<T>>);
@@ -73,7 +85,12 @@ impl ThreadPool {
     /// Starts a call.
     pub(crate) fn spawn<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> Call<T> {
         let (sender, result) = oneshot::channel();
-        self.0.enqueue(Box::new(move || drop(sender.send(catch_unwind(AssertUnwindSafe(call))))));
+        self.0.enqueue(Box::new(move |pool| {
+            let result = catch_unwind(AssertUnwindSafe(call));
+            RETURNS_TO.set(pool);
+            inline::run_after_call(|| drop(sender.send(result)));
+            RETURNS_TO.set(std::ptr::null());
+        }));
         Call(result)
     }
 
@@ -103,14 +120,16 @@ impl Shared {
         self.state.lock().expect("the lock is not poisoned")
     }
 
-    fn enqueue(self: &Arc<Self>, call: Box<dyn FnOnce() + Send>) {
+    fn enqueue(self: &Arc<Self>, call: QueuedCall) {
         let mut state = self.lock();
         if state.is_shut_down {
             drop(state);
             return drop(call);
         }
         state.calls.push_back(call);
-        if state.busy + state.calls.len() <= state.threads {
+        if RETURNS_TO.get() == Arc::as_ptr(self) {
+            RETURNS_TO.set(std::ptr::null());
+        } else if state.busy + state.calls.len() <= state.threads {
             drop(state);
             self.queued.notify_one();
         } else if state.threads < self.threads_max {
@@ -132,7 +151,7 @@ impl Shared {
             if let Some(call) = state.calls.pop_front() {
                 state.busy += 1;
                 drop(state);
-                call();
+                call(self);
                 (state, has_timed_out) = (self.lock(), false);
                 state.busy -= 1;
             } else if state.threads == 1 {

@@ -164,8 +164,9 @@ pub trait File: Clone + Send + Sync + 'static {
     /// wait for the device, but makes nothing durable. If the device fails, the next sync reports that.
     fn start_writeback(&self, range: Range<u64>) -> impl Future<Output = ()> + Send;
 
-    /// Writes whole blocks of 4,096 bytes, and syncs. It may bypass the page cache, so the caller must use
-    /// this handle for no other read or write afterwards. Only the write can fail with `Full`.
+    /// Writes whole blocks of 4,096 bytes, and makes them durable. It may bypass the page cache, so the
+    /// caller must use this handle for no other kind of read or write afterwards. Calls for different blocks
+    /// may overlap. After `Full`, only these blocks are in doubt.
     fn write_durably(
         &self,
         offset: u64,

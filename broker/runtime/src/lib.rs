@@ -73,6 +73,16 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     where
         F: Future<Output = ()> + Send + 'static;
 
+    /// Wraps the whole future of a task through which ordinary requests pass. The runtime may then poll it on
+    /// any thread that wakes it, so it must yield before long work.
+    fn inline<F>(&self, future: F) -> impl Future<Output = F::Output> + Send + 'static + use<Self, F>
+    where
+        F: Future + Send + 'static,
+        F::Output: Send + 'static,
+    {
+        future
+    }
+
     /// Runs CPU-bound `work` that cannot yield, on a thread that runs no tasks if the runtime has one. The
     /// work may go on after the future is dropped. The caller must limit how many such calls are in progress.
     fn compute<T: Send + 'static>(

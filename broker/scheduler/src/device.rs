@@ -53,7 +53,7 @@ impl DeviceLoad {
     }
 
     /// Whether the recent writes have waited in a queue.
-    pub(crate) fn is_congested(&self) -> bool {
+    pub fn is_congested(&self) -> bool {
         self.mean_delay > self.queue_delay()
     }
 

@@ -1,5 +1,8 @@
 //! Decides whether a round of the journal waits for more appends.
 //!
+//! On a slow disk, rounds overlap, so that an append need not wait for the write before its own. A write for
+//! each append would exceed a volume's limit on operations, so two small rounds are half a write apart.
+//!
 //! On a fast disk, a steady stream of small appends gets an fsync and a block for nearly each. That costs
 //! more CPU and more of the device than the appends do. So once rounds have had to wait for either, they
 //! begin at a fixed interval, until none has had to for a second.
@@ -16,6 +19,8 @@ use model::time::Duration;
 const SAMPLE_ROUNDS: u32 = 32;
 /// A round with this many bytes is worth its fsync.
 const ROUND_BYTES_MIN: usize = 32 << 10;
+/// The least time between two small rounds that overlap. On a faster disk they would only cost CPU.
+const OVERLAP_INTERVAL_MIN: Duration = Duration::from_micros(250);
 /// The shortest and the longest time without waiting, after it was useless.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(10));
 /// The time for which the rate without waiting is assumed to hold.
@@ -96,6 +101,12 @@ impl Linger {
     /// Until when a round of this size waits, if it does.
     pub fn deadline(&self, bytes: usize, now: Instant) -> Option<Instant> {
         Some(self.last_write + self.interval).filter(|at| self.is_on && bytes < ROUND_BYTES_MIN && now < *at)
+    }
+
+    /// The same while an earlier round is being written, on a device whose writes take `latency`.
+    pub fn overlap_deadline(&self, bytes: usize, latency: Duration, now: Instant) -> Option<Instant> {
+        let at = self.last_write + (latency / 2).max(OVERLAP_INTERVAL_MIN);
+        (bytes < ROUND_BYTES_MIN && now < at).then_some(at)
     }
 
     /// Records that the write of a round begins, and its wait if it had one.

@@ -7,6 +7,17 @@ use std::collections::BTreeSet;
 const INTERVAL: Duration = Duration::from_millis(2);
 const SECONDS: u64 = 20;
 
+#[test]
+fn small_rounds_overlap_half_a_write_apart_and_large_ones_at_once() {
+    let (mut linger, micros) = (Linger::new(INTERVAL, Instant(0)), Duration::from_micros);
+    linger.round_began(100, None, Instant(0));
+    let deadline =
+        |bytes, latency, now| linger.overlap_deadline(bytes, micros(latency), Instant(0) + micros(now));
+    assert_eq!(deadline(100, 1100, 200), Some(Instant(550_000)));
+    assert_eq!(deadline(100, 100, 60), Some(Instant(250_000)));
+    assert_eq!((deadline(100, 1100, 550), deadline(32 << 10, 1100, 0)), (None, None));
+}
+
 /// Returns the fsyncs, the appends and the longest time from an append to its fsync's end. `respond` may add
 /// an arrival after each response.
 fn run(

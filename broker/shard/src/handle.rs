@@ -6,7 +6,7 @@ use model::PartitionKey;
 use protocol::ErrorCode;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use storage::placements::Placements;
+use storage::placements::{PlacementVersion, Placements};
 use sync::Counter;
 use tokio::sync::{mpsc, oneshot};
 
@@ -69,6 +69,11 @@ impl Shards {
         let first = self.placements.dir_of(partition).and_then(|dir| self.first_shards[dir]);
         let topic = u128::from_be_bytes(partition.topic.0.0) as u64;
         first.unwrap_or(0) + (topic.wrapping_add(partition.index.0 as u64) % self.per_dir as u64) as usize
+    }
+
+    /// While this stays the same, so do the results of [`Shards::shard_of`].
+    pub fn placement_version(&self) -> PlacementVersion {
+        self.placements.version()
     }
 
     /// Returns the size, start offset and end offset of every open log.

@@ -2,7 +2,8 @@
 //!
 //! Shards send tickets at any time. Each round writes all waiting tickets as one frame and fsyncs it, so the
 //! number of fsyncs depends on neither the partitions nor the shards. Another task writes the manifest and
-//! prepares the next file meanwhile, so that a round waits for one fsync.
+//! prepares the next file meanwhile, so that a round waits for one fsync. Rounds can overlap, and end in
+//! their order.
 //!
 //! The journal is only a faster way to durability. While it has its maximum size or the disk is full, it
 //! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full, and
@@ -11,15 +12,15 @@
 use super::device::Device;
 use super::dir_failure::LogDirFailure;
 use super::disk_space::DiskSpaceMonitor;
-use super::disk_stall::StallWatch;
+use super::disk_stall::{REPORT_INTERVAL, StallWatch};
+use super::journal_rounds::{Round, RoundsInFlight, Write, WrittenRound};
 use crate::deadline_timer::DeadlineTimer;
 use log::{JournalDone, JournalTicket, JournalUpkeep, JournalWriter, UpkeepDone};
 use model::config::BrokerSettings;
-use model::limits::limits;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{DiskError, Event, OfflineReason, Runtime};
-use scheduler::{JOURNAL_FILES, JournalStatus, Linger, Wait};
+use scheduler::{JOURNAL_FILES, JournalStatus, Linger};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -30,6 +31,10 @@ const IDLE_AFTER: Duration = Duration::from_secs(10);
 /// Interval between updates of the manifest and checks for unneeded files. After a write has found no space,
 /// tickets are declined for twice as long.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The precision of timers. If a device is so fast that a round waits for less, the next append or the end of
+/// a write starts it instead.
+const TIMER_PRECISION: Duration = Duration::from_millis(1);
 
 /// The results of one request. After an error the log directory has failed.
 pub type JournalOutcome = Result<Vec<(PartitionKey, JournalDone)>, DiskError>;
@@ -72,12 +77,6 @@ enum Request {
     Close(oneshot::Sender<bool>),
 }
 
-struct Write {
-    keys: Vec<PartitionKey>,
-    tickets: Vec<JournalTicket>,
-    reply: mpsc::UnboundedSender<JournalOutcome>,
-}
-
 /// The disk's monitors.
 pub struct DiskHealth {
     /// Set after an I/O error.
@@ -114,8 +113,10 @@ impl Journal {
             linger: Linger::new(Duration::from_millis(settings.journal_linger_ms()), rt.now()),
             device,
             written_at: rt.now(),
+            next: Round::default(),
+            in_flight: RoundsInFlight::default(),
         };
-        rt.spawn_detached("journal", task.run(inbox));
+        rt.spawn_detached("journal", rt.inline(task.run(inbox)));
         Journal { requests, status, seen, file_bytes }
     }
 
@@ -168,8 +169,11 @@ struct JournalTask<R: Runtime> {
     declines_until: Option<Instant>,
     linger: Linger,
     device: Device<R>,
-    /// The end of the last round.
+    /// The last start or end of a round.
     written_at: Instant,
+    /// The round that collects the requests.
+    next: Round,
+    in_flight: RoundsInFlight,
     /// The running upkeep.
     upkeep: Option<R::Task<UpkeepOutcome<R>>>,
 }
@@ -189,37 +193,44 @@ impl<R: Runtime> JournalTask<R> {
     async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Request>) {
         let rt = self.rt.clone();
         let (mut timer, mut stall_timer) = (DeadlineTimer::new(&rt), DeadlineTimer::new(&rt));
-        let (mut check_at, mut linger_timer) = (rt.now(), DeadlineTimer::new(&rt));
+        let (mut check_at, mut round_timer) = (rt.now(), DeadlineTimer::new(&rt));
+        let (stall, mut round_at) = (self.health.stall.clone(), None);
         self.prepare_first_file();
         loop {
-            let request = tokio::select! { biased;
-                Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep) => {
-                    self.finish_upkeep(outcome);
-                    continue;
-                }
+            let (late_at, mut request) = (self.in_flight.late_at(), None);
+            tokio::select! { biased;
+                written = self.in_flight.oldest() => stall.watch(&rt, &mut stall_timer, self.end_round(written)).await,
+                Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep) => self.finish_upkeep(outcome),
                 () = timer.until(check_at), if self.writer.takes_space() => {
                     check_at = rt.now() + CHECK_INTERVAL;
                     // The next round waits for this.
-                    let stall = self.health.stall.clone();
                     stall.watch(&rt, &mut stall_timer, self.check_files()).await;
-                    continue;
                 }
-                request = inbox.recv() => match request {
-                    Some(request) => request,
+                () = stall_timer.until(late_at.unwrap_or_default()), if late_at.is_some() => {
+                    stall.report(rt.now());
+                    self.in_flight.set_late_at(rt.now() + REPORT_INTERVAL);
+                }
+                received = inbox.recv(), if self.next.has_room() => match received {
+                    Some(received) => request = Some(received),
                     None => return,
                 },
-            };
-            let round = match self.collect_round(request, &mut inbox, &mut linger_timer).await {
-                Ok(round) => round,
-                Err(closed) => {
-                    self.remove_spares(false).await;
-                    let _ = closed.send(self.writer.is_empty() && !self.health.failure.has_failed());
-                    return;
+                () = round_timer.until(round_at.unwrap_or_default()), if round_at.is_some() => {}
+            }
+            round_at = loop {
+                match request.take().or_else(|| self.next.has_room().then(|| inbox.try_recv().ok())?) {
+                    Some(Request::Write(write)) => self.next.add(write, rt.now()),
+                    Some(Request::Close(closed)) => {
+                        self.end_rounds().await;
+                        self.remove_spares(false).await;
+                        let _ = closed.send(self.writer.is_empty() && !self.health.failure.has_failed());
+                        return;
+                    }
+                    None => match self.may_begin_round(rt.now()) {
+                        Ok(()) => stall.watch(&rt, &mut stall_timer, self.begin_round()).await,
+                        Err(deadline) => break deadline,
+                    },
                 }
             };
-            self.write_round(round, &mut stall_timer).await;
-            self.written_at = rt.now();
-            self.start_upkeep(false);
         }
     }
 
@@ -233,7 +244,9 @@ impl<R: Runtime> JournalTask<R> {
             self.publish_status();
         }
         let lacks_space = self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL);
-        if lacks_space || (now >= self.written_at + IDLE_AFTER && self.writer.has_frames()) {
+        let is_idle = now >= self.written_at + IDLE_AFTER && self.writer.has_frames();
+        // A wait for a write that hangs would delay the report of that.
+        if self.in_flight.is_empty() && (lacks_space || is_idle) {
             self.remove_spares(!lacks_space).await;
             self.update_zeroing();
             self.prepare_first_file();
@@ -241,88 +254,88 @@ impl<R: Runtime> JournalTask<R> {
         self.start_upkeep(true);
     }
 
-    /// Returns the writes of the round that begins with `first`, or the reply channel of a request to close.
-    async fn collect_round(
-        &mut self,
-        first: Request,
-        inbox: &mut mpsc::UnboundedReceiver<Request>,
-        timer: &mut DeadlineTimer<'_, R>,
-    ) -> Result<Vec<Write>, oneshot::Sender<bool>> {
-        let (mut round, mut bytes, mut wait, mut request) = (Vec::new(), 0, None, Some(first));
-        while let Some(next) = request {
-            match next {
-                Request::Write(write) => {
-                    bytes += write.tickets.iter().map(JournalTicket::bytes).sum::<usize>();
-                    round.push(write);
-                }
-                Request::Close(reply) => return Err(reply),
+    /// Whether the next round may begin. If not, returns when it may, unless it waits for a request or a
+    /// write.
+    fn may_begin_round(&mut self, now: Instant) -> Result<(), Option<Instant>> {
+        let (tickets, bytes) = (self.next.tickets().len(), self.next.bytes());
+        if tickets == 0 {
+            return Err(None);
+        }
+        if !self.in_flight.is_empty() {
+            // A round that the journal declines must end in its order too.
+            if self.declines(now) || !self.writer.may_overlap(tickets, bytes) {
+                return Err(None);
             }
-            request = if bytes < limits().journal_round_bytes { inbox.try_recv().ok() } else { None };
-            if request.is_some() {
-                continue;
+            // A further write would only join the device's queue, and a later round is larger.
+            let device = self.device.load();
+            if device.is_congested() {
+                return Err(None);
             }
-            let now = self.rt.now();
-            wait = wait.map(|wait| Wait { last_arrival: now, ..wait });
-            if let Some(deadline) = self.linger.deadline(bytes, now) {
-                wait.get_or_insert(Wait { began: now, last_arrival: now });
-                request = tokio::select! { biased;
-                    request = inbox.recv() => request,
-                    () = timer.until(deadline) => None,
-                };
+            let latency = device.latency();
+            if let Some(deadline) = self.linger.overlap_deadline(bytes, latency, now) {
+                return Err((latency > 2 * TIMER_PRECISION).then_some(deadline));
             }
         }
-        self.linger.round_began(bytes, wait, self.rt.now());
-        Ok(round)
+        let Some(deadline) = self.linger.deadline(bytes, now) else { return Ok(()) };
+        self.next.begin_waiting(now);
+        Err(Some(deadline))
     }
 
-    async fn write_round(&mut self, mut round: Vec<Write>, timer: &mut DeadlineTimer<'_, R>) {
-        let tickets: Vec<JournalTicket> =
-            round.iter_mut().flat_map(|write| write.tickets.drain(..)).collect();
-        let written = self.write_frame(&tickets, timer).await;
-        let mut tickets = tickets.into_iter();
-        for Write { keys, reply, .. } in round {
-            let done = |is_written| {
-                keys.into_iter()
-                    .zip(tickets.by_ref())
-                    .map(|(key, ticket)| (key, ticket.done(is_written)))
-                    .collect()
-            };
-            let _ = reply.send(written.clone().map(done));
-        }
-        assert!(written.is_err() || tickets.len() == 0, "a ticket gets no result");
+    fn declines(&self, now: Instant) -> bool {
+        self.declines_until.is_some_and(|until| now < until)
+            || self.health.space.must_free_space()
+            || self.health.failure.has_failed()
     }
 
-    async fn write_frame(
-        &mut self,
-        tickets: &[JournalTicket],
-        timer: &mut DeadlineTimer<'_, R>,
-    ) -> Result<bool, DiskError> {
+    async fn begin_round(&mut self) {
+        let round = std::mem::take(&mut self.next);
+        self.linger.round_began(round.bytes(), round.wait(), self.rt.now());
         if !self.writer.has_file() {
             self.writer.set_zeroing(false);
-            let upkeep = upkeep_outcome::<R>(&mut self.upkeep);
-            if let Some(outcome) = self.health.stall.watch(&self.rt, timer, upkeep).await {
+            if let Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep).await {
                 self.finish_upkeep(outcome);
             }
         }
-        let declines = self.declines_until.is_some_and(|until| self.rt.now() < until);
-        if declines || self.health.space.must_free_space() || self.health.failure.has_failed() {
-            return Ok(false);
-        }
         let began = self.rt.now();
-        let write = self.writer.write(tickets, || self.rt.draw());
-        let written = self.health.stall.watch(&self.rt, timer, write).await;
-        match &written {
-            Ok(true) => {
-                // Unlike the estimate, this time includes the waits for the CPU.
-                if self.device.load().is_delayed(self.rt.now().since(began)) {
-                    self.linger.round_was_delayed();
-                }
-                self.publish_status();
+        self.written_at = began;
+        if self.in_flight.is_empty() && self.declines(began) {
+            round.reply(Ok(false));
+            return self.start_upkeep(false);
+        }
+        match self.writer.place(round.tickets(), || self.rt.draw()).await {
+            Ok(Some(write)) => self.in_flight.push(round, write, began, self.health.stall.late_at(began)),
+            declined => {
+                self.end_rounds().await;
+                self.reply(round, declined.map(|_| false));
             }
+        }
+    }
+
+    async fn end_round(&mut self, WrittenRound { round, began, result }: WrittenRound) {
+        let written = self.writer.complete(round.tickets(), result).await;
+        // Unlike the estimate, this time includes the waits for the CPU.
+        if written == Ok(true) && self.device.load().is_delayed(self.rt.now().since(began)) {
+            self.linger.round_was_delayed();
+        }
+        self.reply(round, written);
+    }
+
+    async fn end_rounds(&mut self) {
+        while !self.in_flight.is_empty() {
+            let written = self.in_flight.oldest().await;
+            self.end_round(written).await;
+        }
+    }
+
+    fn reply(&mut self, round: Round, written: Result<bool, DiskError>) {
+        match &written {
+            Ok(true) => self.publish_status(),
             Ok(false) => self.release_all(self.rt.now()),
             Err(error) => self.fail(error, OfflineReason::SyncFailed),
         }
-        written
+        round.reply(written);
+        self.written_at = self.rt.now();
+        self.start_upkeep(false);
     }
 
     fn publish_status(&self) {

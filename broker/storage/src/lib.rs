@@ -15,6 +15,7 @@ pub mod disk_stall;
 pub mod disk_state;
 pub mod fd_permits;
 pub mod journal;
+mod journal_rounds;
 pub mod log_dir;
 pub mod log_dirs;
 pub mod moved_by_hand;

@@ -4,7 +4,7 @@
 
 use model::PartitionKey;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use sync::{Locked, Snapshot};
 
 /// Each replica's directory, by its position in `log.dirs`. A replica that may be in an offline directory
@@ -24,6 +24,16 @@ struct Shared {
 /// The placements at one time.
 #[derive(Clone, Default)]
 pub struct Placed(Option<Arc<PlacementTable>>);
+
+/// Tells one state of the placements from another, and keeps no table in memory.
+#[derive(Default)]
+pub struct PlacementVersion(Weak<PlacementTable>);
+
+impl PartialEq for PlacementVersion {
+    fn eq(&self, other: &PlacementVersion) -> bool {
+        self.0.ptr_eq(&other.0)
+    }
+}
 
 impl Placed {
     pub fn dir_of(&self, key: PartitionKey) -> Option<usize> {
@@ -56,6 +66,10 @@ impl Placements {
 
     pub fn dir_of(&self, key: PartitionKey) -> Option<usize> {
         self.load().dir_of(key)
+    }
+
+    pub fn version(&self) -> PlacementVersion {
+        PlacementVersion(self.load().0.as_ref().map(Arc::downgrade).unwrap_or_default())
     }
 
     /// Publishes a changed copy of the table.

@@ -35,6 +35,7 @@ mod log_dirs;
 mod logins;
 mod metrics;
 mod one_broker;
+mod overlapping_writes;
 mod probes;
 mod quorum_admin;
 mod quotas;

@@ -65,6 +65,7 @@ fn panel(
             System::Tidemark => ("#0072b2", "none"),
             System::NoFsync => ("#56b4e9", "7 4"),
             System::Kafka => ("#d55e00", "2 3"),
+            System::KafkaFsync => ("#e69f00", "5 2"),
             System::Baseline => ("#666666", "9 3 2 3"),
         };
         (!points.is_empty()).then_some(Series { label: system.label(), colour, dashes, points })

@@ -67,15 +67,17 @@ impl Clients {
             u8::from(traffic.end_to_end),
         );
         options.extend(traffic.linger_ms.map(|linger| format!(" --linger-ms {linger}")));
+        options.extend(traffic.batch_bytes.map(|bytes| format!(" --batch-bytes {bytes}")));
         // An earlier run may have left the file.
         let _ = fs::remove_file(stop_file(programs));
-        if traffic.library == Library::Librdkafka {
+        if traffic.library != Library::Java {
+            let name = if traffic.library == Library::Raw { "raw" } else { "traffic" };
             let certificate = tls::certificate(&programs.scratch).display().to_string();
-            let mut words: Vec<&str> = ["traffic"].into_iter().chain(options.split(' ')).collect();
+            let mut words: Vec<&str> = [name].into_iter().chain(options.split(' ')).collect();
             if traffic.tls {
                 words.extend(["--ca-file", &certificate]);
             }
-            return measure(&mut Process::generator(&words, "librdkafka", programs)?);
+            return measure(&mut Process::generator(&words, name, programs)?);
         }
         // After a failure the process is dropped, and the next run starts another.
         let mut java = self.java.take().map_or_else(|| spawn_java("Traffic.java", programs), Ok)?;

@@ -34,7 +34,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     if rows.is_empty() {
         return Ok(());
     }
-    let is_available = |system: &System| *system != System::Kafka || programs.kafka.is_some();
+    let is_available = |system: &System| !system.is_kafka() || programs.kafka.is_some();
     let systems: Vec<System> = options.compared_systems().into_iter().filter(is_available).collect();
     let publishes = options.publishes_comparison() && programs.kafka.is_some();
     let store = Store::new(&report_dir().join(NAME), publishes.then_some(&programs.setup.commit));
@@ -162,7 +162,7 @@ impl Runner<'_> {
         let with_client = self.systems.iter().position(|system| *system == System::Kafka).unwrap_or(0);
         let mut is_steady = true;
         for (at, subject) in self.subjects.iter_mut().enumerate() {
-            let has_jvm = subject.system == System::Kafka || (is_java && at == with_client);
+            let has_jvm = subject.system.is_kafka() || (is_java && at == with_client);
             let is_done = |figures: &[f64]| match (has_jvm, is_new) {
                 (true, true) => steady::state(figures) != WarmUp::Rising,
                 (true, false) => figures.len() >= SHORT_WARM_UP_ROUNDS,

@@ -29,12 +29,13 @@ use subject::Subject;
 pub(super) const NAME: &str = "everyday";
 const ROUNDS: usize = 3;
 /// The order of the first round. Kafka is first, because it most often makes a row halve its rate.
-const ORDER: [System; 4] = [System::Kafka, System::Tidemark, System::Baseline, System::NoFsync];
+const ORDER: [System; 5] =
+    [System::Kafka, System::Tidemark, System::Baseline, System::NoFsync, System::KafkaFsync];
 
 /// Measures the selected rows, and rewrites the report after each.
 pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     let rows = options.everyday_rows();
-    let is_available = |system: System| system != System::Kafka || programs.kafka.is_some();
+    let is_available = |system: System| !system.is_kafka() || programs.kafka.is_some();
     let systems = Vec::from_iter(ORDER.into_iter().filter(|it| options.measures(*it) && is_available(*it)));
     if rows.is_empty() || systems.is_empty() {
         return Ok(());
@@ -83,7 +84,10 @@ impl Runner<'_> {
     fn setup(&self) -> String {
         let (setup, has) = (&self.programs.setup, |system| self.systems.contains(&system));
         let mut parts = vec![setup.machine.clone(), self.options.volume.description()];
-        parts.extend([setup.peer(has(System::Kafka), false), setup.commits(has(System::Baseline))]);
+        parts.extend([
+            setup.peer(self.systems.iter().any(|it| it.is_kafka()), false),
+            setup.commits(has(System::Baseline)),
+        ]);
         parts.extend(self.options.settings.iter().map(|setting| format!("`{setting}`")));
         parts.extend(self.options.quick.then(|| "reduced loads without a warm-up".to_string()));
         format!("{}{}; rounds: {}.", page::SETUP, parts.join("; "), self.rounds)
@@ -126,7 +130,7 @@ impl Runner<'_> {
     fn measure_system(&mut self, system: System, round: usize, records: &mut [Record]) -> Outcome {
         let (options, programs, row) = (self.options, self.programs, records[0].row);
         // A new Kafka node would measure its JIT compiler.
-        let is_reused = system == System::Kafka || !row.has_new_node();
+        let is_reused = system.is_kafka() || !row.has_new_node();
         let mut subject = match self.suspended.iter().position(|it| is_reused && it.system == system) {
             Some(at) => self.suspended.swap_remove(at).resume(programs)?,
             None => Subject::start(system, &self.dirs, &options.settings, programs)?,

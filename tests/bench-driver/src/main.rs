@@ -152,7 +152,7 @@ fn run(args: &[String]) -> Outcome {
 /// Measures the selected workloads, and rewrites the report after each cluster.
 fn measure_workloads(options: &Options, programs: &Programs, results: &mut Results) -> Outcome {
     let has_traffic = |case: &Case| case.library().is_some() && !case.has_transactions();
-    let is_available = |system: &System| *system != System::Kafka || programs.kafka.is_some();
+    let is_available = |system: &System| !system.is_kafka() || programs.kafka.is_some();
     let systems: Vec<System> = System::ALL.into_iter().filter(is_available).collect();
     let heading = |system: System, nodes| println!("\n── {}, {} ──", system.label(), nodes_label(nodes));
     let mut clients = Clients::default();
@@ -271,7 +271,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let mut cases = System::ALL.into_iter().flat_map(|system| options.cases(system));
     let needs_jars = options.selects_consumer_groups()
         || options.selects_share_groups()
-        || (options.measures(System::Kafka) && !options.brings_its_own_clients())
+        || (options.measures_kafka() && !options.brings_its_own_clients())
         || compared.iter().any(|row| row.traffic.library == Library::Java)
         || options.everyday_rows().iter().any(|row| row.library == Library::Java)
         || cases.any(|case| case.library() == Some(Library::Java));
@@ -289,7 +289,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
         baseline_commit: options.baseline_commit.clone(),
         seconds: options.seconds(),
     };
-    let kafka = kafka.filter(|_| options.measures(System::Kafka));
+    let kafka = kafka.filter(|_| options.measures_kafka());
     Ok(Programs { tidemark, baseline, generator, kafka, java_client, scratch, setup })
 }
 

@@ -228,9 +228,10 @@ impl Options {
         rows
     }
 
-    /// The systems of the comparison. Tidemark runs without fsync only on request.
+    /// The systems of the comparison. Each broker runs in its other mode only on request.
     pub(super) fn compared_systems(&self) -> Vec<System> {
-        let is_wanted = |system: &System| *system != System::NoFsync || !self.systems.is_empty();
+        let is_wanted =
+            |it: &System| !matches!(it, System::NoFsync | System::KafkaFsync) || !self.systems.is_empty();
         System::ALL.into_iter().filter(|system| self.measures(*system)).filter(is_wanted).collect()
     }
 
@@ -256,10 +257,10 @@ impl Options {
 
     fn runs(&self, workload: &Workload, system: System) -> bool {
         let is_default = system == System::Tidemark
-            || matches!(workload.kind, Kind::Traffic(_))
+            || (system != System::KafkaFsync && matches!(workload.kind, Kind::Traffic(_)))
             || (system == System::Kafka && workload.kind.has_transactions());
         // Hundreds of JVMs do not fit on one machine.
-        let is_possible = !(system == System::Kafka && matches!(workload.kind, Kind::Brokers(_)));
+        let is_possible = !(system.is_kafka() && matches!(workload.kind, Kind::Brokers(_)));
         self.selects(workload)
             && is_possible
             && self.measures(system)
@@ -395,11 +396,15 @@ impl Options {
 
     pub(super) fn measures(&self, system: System) -> bool {
         let is_excluded = match system {
-            System::Kafka => self.no_peer,
+            System::Kafka | System::KafkaFsync => self.no_peer,
             System::Baseline => self.baseline.is_none(),
             System::Tidemark | System::NoFsync => false,
         };
         !is_excluded && (self.systems.is_empty() || self.systems.contains(&system))
+    }
+
+    pub(super) fn measures_kafka(&self) -> bool {
+        System::ALL.into_iter().any(|system| system.is_kafka() && self.measures(system))
     }
 
     /// The factor by which `--quick` reduces a load.

@@ -185,7 +185,7 @@ fn comparison_is_published_only_with_its_own_loads_and_kafka() {
 fn everyday_rows_are_selected_by_group_prefix_or_name() {
     let labels = |line| Vec::from_iter(parse(line).unwrap().everyday_rows().iter().map(|row| row.label()));
     assert_eq!(parse("everyday").unwrap().everyday_rows(), everyday::rows::ROWS);
-    assert_eq!(labels("ack-1k-3 sustained"), ["sustained-3", "sustained-100", "ack-1k-3"]);
+    assert_eq!(labels("ack-1k-3 serial"), ["serial-sends", "serial-transactions", "ack-1k-3"]);
     assert_eq!(labels("ack --nodes 3").len(), 4);
     assert_eq!(
         labels("beside-catch-up --client java --partitions 9"),

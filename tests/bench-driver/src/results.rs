@@ -107,7 +107,8 @@ impl Results {
     /// The header, and one line for each metric of each case. The baseline has a column only if it has runs.
     pub(super) fn table(&self) -> Vec<Line> {
         let has_column = |system: &System| {
-            *system != System::Baseline || self.runs.iter().any(|run| run.system == *system)
+            !matches!(system, System::Baseline | System::KafkaFsync)
+                || self.runs.iter().any(|run| run.system == *system)
         };
         let systems: Vec<System> = System::ALL.into_iter().filter(has_column).collect();
         let head = ["row", "nodes", "partitions", "metric"].into_iter();

@@ -25,13 +25,23 @@ impl Usage {
 
 /// The CPU time of the JIT compiler threads of a HotSpot JVM, and 0 for another process.
 pub(super) fn compiler_ticks(pid: u32) -> u64 {
-    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
-    let stats = threads.filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
     // The kernel truncates a name such as "C2 CompilerThread0".
-    stats
+    of_threads(pid, "stat")
         .filter(|stat| stat.contains(" CompilerThre"))
         .filter_map(|stat| Some(parse_stat(&stat)?.ticks))
         .sum()
+}
+
+/// How often the running threads of a process have gone to sleep, and so have been woken.
+pub(super) fn wake_ups(pid: u32) -> u64 {
+    let count = |line: &str| line.strip_prefix("voluntary_ctxt_switches:")?.trim().parse::<u64>().ok();
+    of_threads(pid, "status").filter_map(|status| status.lines().find_map(count)).sum()
+}
+
+/// The content of a file for each thread of a process.
+fn of_threads(pid: u32, file: &str) -> impl Iterator<Item = String> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    threads.filter_map(move |thread| fs::read_to_string(thread.path().join(file)).ok())
 }
 
 /// The peak resident bytes of a process.

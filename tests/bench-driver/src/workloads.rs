@@ -16,20 +16,28 @@ pub(super) enum System {
     NoFsync,
     /// Apache Kafka with its defaults, so without fsync
     Kafka,
+    /// Apache Kafka with flush.messages=1
+    KafkaFsync,
     /// The build of --baseline with its defaults
     Baseline,
 }
 
 impl System {
-    pub(super) const ALL: [System; 4] = [System::Tidemark, System::NoFsync, System::Kafka, System::Baseline];
+    pub(super) const ALL: [System; 5] =
+        [System::Tidemark, System::NoFsync, System::Kafka, System::KafkaFsync, System::Baseline];
 
     pub(super) fn label(self) -> &'static str {
         match self {
             System::Tidemark => "Tidemark",
             System::NoFsync => "Tidemark without fsync",
             System::Kafka => "Apache Kafka",
+            System::KafkaFsync => "Kafka with fsync",
             System::Baseline => "baseline",
         }
+    }
+
+    pub(super) fn is_kafka(self) -> bool {
+        self.launch().0 == Implementation::Kafka
     }
 
     pub(super) fn launch(self) -> (Implementation, Mode) {
@@ -37,6 +45,7 @@ impl System {
             System::Tidemark => (Implementation::Tidemark, Mode::Durable),
             System::NoFsync => (Implementation::Tidemark, Mode::PageCache),
             System::Kafka => (Implementation::Kafka, Mode::PageCache),
+            System::KafkaFsync => (Implementation::Kafka, Mode::Durable),
             System::Baseline => (Implementation::Baseline, Mode::Durable),
         }
     }
@@ -47,6 +56,8 @@ impl System {
 pub(super) enum Library {
     Java,
     Librdkafka,
+    /// Requests that were encoded in advance, for the sustained rows
+    Raw,
 }
 
 /// Clients that produce keyed records.
@@ -62,6 +73,8 @@ pub(super) struct Traffic {
     pub(super) size: u64,
     /// The producers' `linger.ms`, unless it is their default.
     pub(super) linger_ms: Option<u64>,
+    /// The same for their `batch.size`.
+    pub(super) batch_bytes: Option<u64>,
     /// Whether the latency is also measured until a consumer receives the record.
     pub(super) end_to_end: bool,
     /// Whether the producers connect with TLS, which only librdkafka does.
@@ -173,6 +186,7 @@ pub(super) const JAVA: Traffic = Traffic {
     catch_up: false,
     size: 1024,
     linger_ms: None,
+    batch_bytes: None,
     end_to_end: false,
     tls: false,
     ramp_seconds: 1,

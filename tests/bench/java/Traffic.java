@@ -41,6 +41,10 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 public final class Traffic {
     private static final int KEYS = 1_000_000;
     private static final int VALUE_BYTES = 1024;
+    /** A prime, so that the values of each pass through the pool start at other positions. */
+    private static final int POOL_BYTES = 8_388_593;
+    /** The source of the values. A disk that compresses or deduplicates would gain from a repeated one. */
+    private static final byte[] POOL = new byte[POOL_BYTES + VALUE_BYTES];
     /** The unacknowledged records of all producers together. They fill the default buffer.memory of one. */
     private static final int UNACKNOWLEDGED_MAX = 32_768;
     /** Timeout for the outstanding records of a run at a fixed rate. */
@@ -60,6 +64,8 @@ public final class Traffic {
     private final boolean endToEnd;
     /** The producer's linger.ms, or null for its default. */
     private final String lingerMs;
+    /** The same for its batch.size. */
+    private final String batchBytes;
     private final Path stopFile;
 
     private final LongAdder acknowledged = new LongAdder();
@@ -96,9 +102,11 @@ public final class Traffic {
         endToEnd = "1".equals(options.get("--end-to-end"));
         receipts = new AtomicLongArray(endToEnd ? latencies.length() : 0);
         lingerMs = options.get("--linger-ms");
+        batchBytes = options.get("--batch-bytes");
     }
 
     public static void main(String[] arguments) {
+        new SplittableRandom(0).nextBytes(POOL);
         try (var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
             for (String line = input.readLine(); line != null; line = input.readLine()) {
                 // Collect the previous run's buffers now, so that the collection does not delay this run.
@@ -122,6 +130,9 @@ public final class Traffic {
         Map<String, Object> settings = new HashMap<>(settings());
         if (lingerMs != null) {
             settings.put("linger.ms", lingerMs);
+        }
+        if (batchBytes != null) {
+            settings.put("batch.size", batchBytes);
         }
         for (int number = 0; number < producers; number++) {
             clients.add(new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
@@ -216,7 +227,6 @@ public final class Traffic {
     private void send(KafkaProducer<byte[], byte[]> producer, int number) throws InterruptedException {
         SplittableRandom random = new SplittableRandom(number);
         byte[] value = new byte[VALUE_BYTES];
-        random.nextBytes(value);
         Semaphore slots = new Semaphore(UNACKNOWLEDGED_MAX / producers);
         for (long next = number; !stopped && (rate == 0 || next < latencies.length()); next += producers) {
             long record = next;
@@ -225,6 +235,7 @@ public final class Traffic {
             }
             slots.acquire();
             // The producer copies the value before send returns.
+            System.arraycopy(POOL, (int) (record * VALUE_BYTES % POOL_BYTES), value, 0, VALUE_BYTES);
             ByteBuffer.wrap(value).putLong(record);
             byte[] key = Integer.toString(random.nextInt(KEYS)).getBytes(StandardCharsets.UTF_8);
             producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {

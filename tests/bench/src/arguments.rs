@@ -25,6 +25,7 @@ const MEASUREMENTS: &[(&str, &str)] = &[
     ("led", "time until a restarted node leads all its partitions"),
     ("null", "one thread that only receives, appends and fsyncs"),
     ("traffic", "throughput or latency of keyed records with default batching, for a fixed time"),
+    ("raw", "throughput of requests that were encoded in advance"),
     ("serial", "rate of records or transactions that are sent one at a time"),
     ("create", "creates a topic and writes one record to each partition"),
     ("delete", "deletes a topic"),
@@ -38,6 +39,7 @@ const MEASUREMENTS: &[(&str, &str)] = &[
 /// Every measurement accepts all options, ignores those that it does not use, and has its own defaults.
 const OPTIONS: &[(&str, &str)] = &[
     ("acks", "the producer's acks"),
+    ("batch-bytes", "the producer's batch.size"),
     ("batch-records", "the most records in one batch"),
     ("beside", "PID,… of processes that do not count as background load"),
     ("broker-pid", "the broker process whose CPU time and memory are measured"),
@@ -46,7 +48,7 @@ const OPTIONS: &[(&str, &str)] = &[
     ("ca-file", "connect with TLS, and trust this PEM file; needs the feature tls"),
     ("client", "a program to run as the producer"),
     ("codec", "the compression type"),
-    ("config", "NAME=VALUE of a topic config"),
+    ("config", "NAME=VALUE,… of a topic's configs"),
     ("consumers", "number of consumers that share the partitions"),
     ("count", "number of messages or connections"),
     ("dir", "directory to write files in, or to evict"),

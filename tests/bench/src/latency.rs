@@ -5,6 +5,7 @@
 
 use crate::arguments::Arguments;
 use crate::consume::consumer;
+use crate::random::Values;
 use crate::usage::Meter;
 use crate::{null_kafka, topic};
 use rdkafka::config::ClientConfig;
@@ -65,10 +66,11 @@ fn measure(brokers: &str, name: &str, arguments: &Arguments) -> Result<Value, St
     }
 
     let meter = Meter::start(arguments.maybe("broker-pid")?)?;
+    let values = Values::new(size.max(16));
     let began = Instant::now() + Duration::from_millis(10);
     let interval = Duration::from_nanos(1_000_000_000 / rate);
     let topic = name.to_string();
-    let sending = std::thread::spawn(move || send(&producer, &topic, began, interval, count, size));
+    let sending = std::thread::spawn(move || send(&producer, &topic, began, interval, count, &values));
     let received = receive(&consumer, began, count, interval * count as u32 + TIMEOUT);
     let sent = sending.join().map_err(|_| "the sender panicked")?;
     sent.and(received.map(|mut nanos| {
@@ -89,10 +91,10 @@ fn send(
     began: Instant,
     interval: Duration,
     count: u64,
-    size: usize,
+    values: &Values,
 ) -> Result<(), String> {
-    let mut payload = vec![b'x'; size.max(16)];
     for n in 0..count {
+        let mut payload = values.get(n as usize).to_vec();
         let scheduled = interval * n as u32;
         std::thread::sleep((began + scheduled).saturating_duration_since(Instant::now()));
         payload[..8].copy_from_slice(&(scheduled.as_nanos() as u64).to_be_bytes());

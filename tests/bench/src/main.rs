@@ -2,7 +2,8 @@
 //! JSON.
 //!
 //! The load comes from stock librdkafka, so Tidemark and other Kafka-compatible brokers are measured with the
-//! same client. xtask starts the brokers, interleaves the runs and computes the statistics.
+//! same client. Only `raw.rs` encodes its own requests.
+//! xtask starts the brokers, interleaves the runs and computes the statistics.
 //! `arguments.rs` lists the measurements and their options.
 
 // A benchmark needs real clocks, files and threads.
@@ -24,6 +25,7 @@ mod null_kafka;
 mod prepare;
 mod produce;
 mod random;
+mod raw;
 mod response;
 mod serial;
 mod start;
@@ -64,6 +66,7 @@ fn main() -> ExitCode {
         "rejoined" => cluster::rejoined(&arguments),
         "led" => cluster::led(&arguments),
         "traffic" => traffic::run(&arguments),
+        "raw" => raw::run(&arguments),
         "serial" => serial::run(&arguments),
         "create" => prepare::create(&arguments),
         "delete" => prepare::delete(&arguments),

@@ -4,7 +4,7 @@
 use crate::arguments::Arguments;
 use crate::deliveries::{CountingProducer, Deliveries};
 use crate::nodes::{addresses, nodes};
-use crate::random::random;
+use crate::random::{Values, random};
 use crate::topic::{self, Admin};
 use crate::usage::Meter;
 use crate::{cluster, events};
@@ -88,7 +88,7 @@ fn measure(
     let deliveries = Deliveries::default();
     let producer: CountingProducer = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
         .map_err(|error| error.to_string())?;
-    let payloads = if codec.is_some() { events::generate() } else { vec![vec![b'x'; size]] };
+    let payloads = if codec.is_some() { events::generate() } else { Values::new(size).all() };
     send_all(&producer, topic, partitions, &payloads, keys, warmup)?;
     deliveries.wait(warmup, TIMEOUT)?;
     let bytes = payloads.iter().cycle().take(count as usize).map(|payload| payload.len() as u64).sum();

@@ -1,7 +1,7 @@
 //! Sends records, or commits transactions of one record, one at a time.
 
 use crate::arguments::Arguments;
-use crate::random::random_bytes;
+use crate::random::Values;
 use rdkafka::ClientContext;
 use rdkafka::error::KafkaResult;
 use rdkafka::message::DeliveryResult;
@@ -35,13 +35,13 @@ fn measure(arguments: &Arguments) -> Result<Value, Box<dyn Error>> {
         producer.init_transactions(TIMEOUT)?;
     }
     producer.client().fetch_metadata(Some(topic), TIMEOUT)?;
-    let value = random_bytes(1024);
+    let values = Values::new(1024);
     let send = |number: u64| -> Result<(), Box<dyn Error>> {
         if id.is_some() {
             producer.begin_transaction()?;
         }
-        let key = number.to_string();
-        producer.send(BaseRecord::to(topic).key(&key).payload(&value[..])).map_err(|(error, _)| error)?;
+        let (key, value) = (number.to_string(), values.get(number as usize));
+        producer.send(BaseRecord::to(topic).key(&key).payload(value)).map_err(|(error, _)| error)?;
         reports.recv_timeout(TIMEOUT)??;
         if id.is_some() {
             // The commit would poll for 100 ms if the client had not yet released the delivery report.
@@ -62,7 +62,7 @@ fn measure(arguments: &Arguments) -> Result<Value, Box<dyn Error>> {
     }
     let seconds = began.elapsed().as_secs_f64();
     println!("end");
-    Ok(json!({ "seconds": seconds, "messages": messages }))
+    Ok(json!({ "seconds": seconds, "messages": messages, "requests": id.is_none().then_some(messages) }))
 }
 
 impl ClientContext for Reports {}

@@ -80,8 +80,12 @@ impl Admin {
 
     /// Replaces all configs of a topic with one, given as `name=value`.
     pub(crate) fn configure(&self, name: &str, config: &str) -> Result<(), String> {
-        let (key, value) = config.split_once('=').ok_or_else(|| format!("{config:?} is not NAME=VALUE"))?;
-        let request = AlterConfig::new(ResourceSpecifier::Topic(name)).set(key, value);
+        let mut request = AlterConfig::new(ResourceSpecifier::Topic(name));
+        for config in config.split(',') {
+            let (key, value) =
+                config.split_once('=').ok_or_else(|| format!("{config:?} is not NAME=VALUE"))?;
+            request = request.set(key, value);
+        }
         let response = self.runtime.block_on(self.client.alter_configs([&request], &options(TIMEOUT)));
         match response.map_err(|error| error.to_string())?.into_iter().find_map(Result::err) {
             Some((_, code)) => Err(format!("cannot configure topic {name}: {code}")),

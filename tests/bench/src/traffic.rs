@@ -12,7 +12,7 @@
 
 use crate::arguments::Arguments;
 use crate::consume::consumer;
-use crate::random::{random, random_bytes};
+use crate::random::{Values, random};
 use rdkafka::config::{ClientConfig, FromClientConfigAndContext};
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
@@ -58,7 +58,8 @@ struct Run {
 struct Reports(Arc<Run>);
 
 /// `--brokers A --topic T --partitions P [--producers 1] [--consumers 0] [--rate 0] [--ramp-seconds 1]
-/// [--seconds 4] [--size 1024] [--linger-ms L] [--end-to-end 0] [--ca-file F] [--stop-file F]`
+/// [--seconds 4] [--size 1024] [--linger-ms L] [--batch-bytes B] [--end-to-end 0] [--ca-file F]
+/// [--stop-file F]`
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let (brokers, topic) = (arguments.text("brokers")?, arguments.text("topic")?);
     let (partitions, producers): (usize, usize) =
@@ -80,11 +81,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let readers: Vec<BaseConsumer> = readers.collect::<Result<_, _>>()?;
     let mut config = arguments.client(brokers);
     config.set("queue.buffering.max.messages", (UNACKNOWLEDGED_BYTES_MAX / size / producers).to_string());
-    if let Ok(linger) = arguments.text("linger-ms") {
-        config.set("linger.ms", linger);
+    for (option, setting) in [("linger-ms", "linger.ms"), ("batch-bytes", "batch.size")] {
+        if let Ok(value) = arguments.text(option) {
+            config.set(setting, value);
+        }
     }
     let writers: Vec<_> =
         (0..producers).map(|_| connected(&config, topic, &run)).collect::<Result<_, _>>()?;
+    let values = &Values::new(size);
     run.started.get_or_init(Instant::now);
     std::thread::scope(|scope| {
         let run = &*run;
@@ -92,7 +96,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
             scope.spawn(move || run.consume(&reader));
         }
         for (first, writer) in writers.into_iter().enumerate() {
-            scope.spawn(move || run.send(&writer, topic, (first..).step_by(producers)));
+            scope.spawn(move || run.send(&writer, topic, values, (first..).step_by(producers)));
         }
         let result = run.measure(ramp, duration, arguments);
         // Read the failure first, because a producer that closes fails its outstanding records.
@@ -188,12 +192,19 @@ impl Run {
         (nanos, late)
     }
 
-    fn send(&self, producer: &ThreadedProducer<Reports>, topic: &str, records: impl Iterator<Item = usize>) {
-        let mut value = random_bytes(self.size);
+    fn send(
+        &self,
+        producer: &ThreadedProducer<Reports>,
+        topic: &str,
+        values: &Values,
+        records: impl Iterator<Item = usize>,
+    ) {
+        let mut value = vec![0; self.size];
         for number in records.take_while(|number| self.rate == 0 || *number < self.latencies.len()) {
             if self.rate > 0 {
                 std::thread::sleep(self.due(number).saturating_sub(self.elapsed()));
             }
+            value.copy_from_slice(values.get(number));
             value[..NUMBER_BYTES].copy_from_slice(&(number as u64).to_be_bytes());
             let key = (random(number as u64) % KEYS).to_string();
             loop {

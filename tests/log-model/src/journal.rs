@@ -88,7 +88,7 @@ impl Process {
         partition.check_offsets()
     }
 
-    /// Writes the oldest tickets as one frame.
+    /// Writes the oldest tickets. Each gets a frame if those can overlap, and the last is written first.
     pub(crate) fn write_journal(&mut self, count: usize) -> Outcome<bool> {
         let count = count.min(self.journal.tickets.len());
         if count == 0 {
@@ -105,9 +105,31 @@ impl Process {
         });
         let is_needed = !self.journal.unused.is_empty()
             || self.partitions.iter().any(|it| it.log.needed_journal_file().is_some() || it.is_syncing());
-        let is_written = self.env.io(self.journal.writer.write(&tickets, || self.env.unique()))?;
+        let (writer, mut rest, mut frames) = (&mut self.journal.writer, &tickets[..], Vec::new());
+        let (mut writes, mut written) = (Vec::new(), Vec::new());
+        while !rest.is_empty() && written.iter().all(|it| *it) && (written.is_empty() || writer.has_file()) {
+            let is_split = writer.next_number() % 3 > 0;
+            let frame = rest.split_off(..if is_split { 1 } else { rest.len() }).unwrap_or(&[]);
+            let write = self.env.io(writer.place(frame, || self.env.unique()))?;
+            let is_declined = write.is_none();
+            frames.extend(write.is_some().then_some(frame));
+            writes.extend(write);
+            if !is_declined && rest.first().is_some_and(|it| writer.may_overlap(1, it.bytes())) {
+                continue;
+            }
+            let mut results = Vec::new();
+            for write in writes.drain(..).rev() {
+                results.push(self.env.run(write.run())?);
+            }
+            for (frame, result) in frames.drain(..).zip(results.into_iter().rev()) {
+                written.extend(vec![self.env.io(writer.complete(frame, result))?; frame.len()]);
+            }
+            written.extend(is_declined.then_some(false));
+        }
+        let is_written = written.first() == Some(&true);
         ensure!(is_written || is_needed || self.env.is_full(), "the journal reuses no unneeded file");
-        for (issued, ticket) in issued.into_iter().zip(tickets) {
+        written.resize(tickets.len(), false);
+        for ((issued, ticket), is_written) in issued.into_iter().zip(tickets).zip(written) {
             self.finish_ticket(issued, ticket.done(is_written))?;
         }
         Ok(is_written)

@@ -175,7 +175,7 @@ fn journal() -> Vec<Row> {
             .prop_map(|(writes_back, steps)| Action::WriteBuffer { writes_back, steps });
         [0, 0, 15], 0 => option::of(append()).prop_map(Action::BeginJournal);
         [0, 0, 2], 0 => vec(append(), 1..3).prop_map(Action::DeclineTicket);
-        [0, 0, 8], 6 => (1..3usize).prop_map(|tickets| Action::WriteJournal { tickets });
+        [0, 0, 8], 6 => (1..5usize).prop_map(|tickets| Action::WriteJournal { tickets });
         [0, 0, 6], 10 => steps(8).prop_map(Action::JournalUpkeep);
         [0, 0, 2], 6 => Just(Action::UpdateManifest);
         [0, 0, 4], 8 => Just(Action::RemoveSpare);

@@ -13,7 +13,7 @@ const FILE: &str = "meta.properties";
 /// The key of the lowest data format that may open the directory. Kafka and 0.3.0 ignore it.
 const FORMAT_MIN_KEY: &str = "tidemark.data.format.min";
 /// The latest data format that this release reads.
-const FORMAT: (u32, u32) = (2, 9);
+const FORMAT: (u32, u32) = (2, 10);
 /// The lowest data format that may open what this release writes. A release that raises it must store the
 /// new value in an existing directory before it writes anything else there.
 const FORMAT_MIN: (u32, u32) = (2, 8);

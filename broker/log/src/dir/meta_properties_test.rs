@@ -30,10 +30,10 @@ fn error_names_missing_or_invalid_key() {
 #[test]
 fn a_directory_that_needs_a_later_data_format_is_refused() {
     let with = |format| decode(&format!("version=1\ncluster.id=x\nnode.id=1\n{FORMAT_MIN_KEY}={format}\n"));
-    for format in ["2", "2.8", "2.9"] {
+    for format in ["2", "2.8", "2.10"] {
         assert!(encode(&with(format).unwrap()).contains("tidemark.data.format.min=2.8"));
     }
-    for format in ["2.10", "3"] {
+    for format in ["2.11", "3"] {
         assert!(with(format).unwrap_err().contains("run a later release"), "{format}");
     }
     assert!(with("2.x").unwrap_err().contains("is not a data format"));

@@ -3,7 +3,7 @@
 use super::format::BLOCK;
 use super::manifest::{self, Manifest};
 use super::removal::ACCEPT_LOSS_FILE;
-use super::tests::{append, batch, commit, joined, journal_files, lose_segment};
+use super::tests::{append, batch, commit, joined, journal_files, lose_segment, write};
 use crate::{JournalReplay, JournalWriter, Log, LogConfig, OnLoss, Recovery, RestoreError, inspect_journal};
 use memory_disk::{MemoryDisk, finish};
 use proptest::prelude::*;
@@ -26,7 +26,7 @@ fn crashed(was_idle: bool) -> MemoryDisk {
     disk
 }
 
-fn change(disk: &MemoryDisk, file: usize, change: impl FnOnce(&mut Vec<u8>)) {
+pub(super) fn change(disk: &MemoryDisk, file: usize, change: impl FnOnce(&mut Vec<u8>)) {
     let path = &journal_files(disk)[file];
     let mut content = disk.content(path).unwrap();
     change(&mut content);
@@ -35,7 +35,7 @@ fn change(disk: &MemoryDisk, file: usize, change: impl FnOnce(&mut Vec<u8>)) {
 
 fn remove_copy_from_manifest(disk: &MemoryDisk) {
     let manifest = Manifest::decode(&disk.content(manifest::name(0)).unwrap()).unwrap();
-    disk.put(manifest::name(0), &Manifest { last_frame: None, ..manifest }.encode());
+    disk.put(manifest::name(0), &Manifest { last_frames: Vec::new(), ..manifest }.encode());
 }
 
 fn open(disk: &MemoryDisk, dir: &str) -> (Log<MemoryDisk>, JournalReplay) {
@@ -44,7 +44,7 @@ fn open(disk: &MemoryDisk, dir: &str) -> (Log<MemoryDisk>, JournalReplay) {
 }
 
 /// The end offset of a restored log, or `None` if a loss is reported.
-fn restored_end(disk: &MemoryDisk, dir: &str) -> Option<i64> {
+pub(super) fn restored_end(disk: &MemoryDisk, dir: &str) -> Option<i64> {
     let (mut log, journal) = open(disk, dir);
     match finish(log.replay_journal(disk, &journal, OnLoss::Fail { was_killed: false })) {
         Ok(_) => Some(log.end().0.0),
@@ -159,7 +159,7 @@ fn lost_frame_after_a_kill_is_a_loss_only_if_appends_were_buffered() {
         } else {
             finish(log.append(&batches)).unwrap();
         }
-        assert!(finish(writer.write(&[log.begin_journal().unwrap()], || 1)).unwrap());
+        assert!(write(&mut writer, &[log.begin_journal().unwrap()], 1));
         change(&disk, 0, |bytes| bytes[0] ^= 1);
         remove_copy_from_manifest(&disk);
         let (mut log, journal) = open(&disk, "t-0");
@@ -194,7 +194,7 @@ fn entry_that_follows_a_declined_ticket_is_no_loss() {
         append(&mut log, b"not acknowledged");
         log.begin_journal().unwrap()
     });
-    assert!(finish(JournalWriter::new(disk.clone(), 0, BLOCK, 2).write(&[written], || 1)).unwrap());
+    assert!(write(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &[written], 1));
     lose_segment(&disk, synced);
     assert_eq!(restored_end(&disk, "t-0"), Some(1));
 }

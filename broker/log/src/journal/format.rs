@@ -17,8 +17,12 @@
 //! An entry also states that its log was durable up to `from`. If the log was not, an entry without batches
 //! precedes it, whose `from` and `to` are the durable end.
 //!
-//! An entry's data is batches of a log. The exception is a last entry with `from` -1, whose data is a copy of
-//! the previous frame's entries. One corrupt block therefore never hides which logs a frame belongs to.
+//! An entry's data is batches of a log, unless its `from` is -1. Such entries come last:
+//!
+//! * One without data says that the frame was written beside earlier ones. Its `to` is the position up to
+//!   which the file was durable then. Any other frame began when all before it were durable.
+//! * Each of the others has a copy of the entries of an earlier, durable frame. One corrupt block therefore
+//!   never hides which logs a frame belongs to.
 
 use bytes::{Buf, BufMut, Bytes};
 use model::Offset;
@@ -29,10 +33,10 @@ use std::path::{Path, PathBuf};
 pub(super) const BLOCK: u64 = 4096;
 /// Bytes of a frame before its first entry.
 pub(super) const HEADER_LEN: usize = 12;
-const ENTRY_LEN: usize = 32;
+pub(super) const ENTRY_LEN: usize = 32;
 const COPY_HEADER_LEN: usize = 24;
-/// The `from` and `to` of an entry whose data is a [`FrameCopy`].
-const COPY_OFFSET: Offset = Offset(-1);
+/// The `from` of an entry that belongs to no log.
+const NO_OFFSET: Offset = Offset(-1);
 const MAGIC: &[u8; 4] = b"TMJ1";
 const TOKEN_SUFFIX: &str = ".journal-token";
 const BUFFERED_SUFFIX: &str = ".journal-buffered";
@@ -99,15 +103,30 @@ pub(super) struct Entry {
 impl Entry {
     /// The entry for an encoded [`FrameCopy`].
     pub(super) fn of_copy(data: &[u8]) -> Entry {
-        Entry { key: 0, from: COPY_OFFSET, to: COPY_OFFSET, len: data.len() as u32, crc: crc32c(data) }
+        Entry { key: 0, from: NO_OFFSET, to: NO_OFFSET, len: data.len() as u32, crc: crc32c(data) }
+    }
+
+    /// The entry of a frame that is written while its file is durable only up to `position`.
+    pub(super) fn of_overlap(position: u64) -> Entry {
+        Entry { key: 0, from: NO_OFFSET, to: Offset(position as i64), len: 0, crc: 0 }
+    }
+
+    pub(super) fn is_of_log(&self) -> bool {
+        self.from != NO_OFFSET
     }
 
     pub(super) fn is_copy(&self) -> bool {
-        self.from == COPY_OFFSET
+        !self.is_of_log() && self.len > 0
     }
 }
 
-/// The location and the entries of a frame that has been fsynced.
+/// The position up to which a file was durable before the write of its frame at `position`.
+pub(super) fn durable_before(position: u64, entries: &[Entry]) -> u64 {
+    let overlap = entries.iter().rev().take_while(|it| !it.is_of_log()).find(|it| it.len == 0);
+    overlap.map_or(position, |entry| entry.to.0 as u64)
+}
+
+/// The location and the entries of a frame. It is stored only once that frame is durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct FrameCopy {
     pub(super) file: FileId,
@@ -116,8 +135,17 @@ pub(super) struct FrameCopy {
 }
 
 impl FrameCopy {
+    pub(super) fn encoded_len(&self) -> usize {
+        COPY_HEADER_LEN + self.entries.len() * ENTRY_LEN
+    }
+
+    /// The position after the frame.
+    pub(super) fn end(&self) -> u64 {
+        self.position + frame_len(&self.entries)
+    }
+
     pub(super) fn encode(&self) -> Bytes {
-        let mut bytes = Vec::with_capacity(COPY_HEADER_LEN + self.entries.len() * ENTRY_LEN);
+        let mut bytes = Vec::with_capacity(self.encoded_len());
         [self.file.number, self.file.salt, self.position].into_iter().for_each(|it| bytes.put_u64(it));
         put_entries(&mut bytes, &self.entries);
         Bytes::from(bytes)

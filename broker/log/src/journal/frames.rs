@@ -1,11 +1,11 @@
 //! Finds the frames in the journal files, and reads their entries but not their batches.
 //!
 //! The search skips an invalid frame and continues at the next block, so one corrupt frame does not hide the
-//! later ones. It then takes the skipped frame's entries from their copy, in the next frame or the manifest.
+//! later ones. It then takes the skipped frame's entries from their copy, in a later frame or the manifest.
 //! An unreadable block is an error unless it is part of a frame whose entries are known.
 
 use super::format::{self, BLOCK, Entry, FileId, FrameCopy};
-use super::integrity::Integrity;
+use super::integrity::{Coverage, Integrity};
 use super::manifest::Manifest;
 use bytes::Bytes;
 use model::limits::limits;
@@ -27,7 +27,7 @@ pub(super) struct FileFrames {
     /// The frames by position.
     pub(super) frames: BTreeMap<u64, Frame>,
     /// The end of the last frame of which a copy was read. A frame is copied only after its fsync.
-    copied_end: Option<u64>,
+    copied_end: u64,
 }
 
 /// Reads the frames of `files`, and returns them with what they and the `manifests` prove.
@@ -36,26 +36,31 @@ pub(super) async fn read<D: Disk>(
     files: &[FileId],
     manifests: &BTreeMap<u64, Manifest>,
 ) -> Result<(BTreeMap<FileId, FileFrames>, Integrity), DiskError> {
-    let mut copies: Vec<FrameCopy> = manifests.values().filter_map(|it| it.last_frame.clone()).collect();
+    let mut copies: Vec<FrameCopy> = manifests.values().flat_map(|it| it.last_frames.clone()).collect();
     let (mut found, mut unreadable) = (BTreeMap::new(), Vec::new());
     for id in files {
         let file = disk.open(&id.path(), OpenMode::Read).await?;
         let frames = search(&file, *id, &mut unreadable).await?;
-        let mut previous_end = None;
-        for (position, frame) in &frames {
-            if previous_end.replace(position + format::frame_len(&frame.entries)) != Some(*position) {
-                copies.extend(read_copy(&file, *position, &frame.entries).await?);
+        let (mut previous_end, mut gap_end) = (None, None);
+        for (&position, Frame { entries, .. }) in &frames {
+            if previous_end.replace(position + format::frame_len(entries)) != Some(position) {
+                gap_end = Some(position);
+            }
+            // The first frame that began after the gap was durable has the last of its copies.
+            if gap_end.is_some() {
+                copies.extend(read_copies(&file, position, entries).await?);
+                gap_end.take_if(|end| format::durable_before(position, entries) >= *end);
             }
         }
-        found.insert(*id, FileFrames { frames, copied_end: None });
+        found.insert(*id, FileFrames { frames, copied_end: 0 });
     }
-    while let Some(FrameCopy { file: id, position, entries }) = copies.pop() {
-        let Some(FileFrames { frames, copied_end }) = found.get_mut(&id) else { continue };
-        *copied_end = (*copied_end).max(Some(position + format::frame_len(&entries)));
-        if let btree_map::Entry::Vacant(slot) = frames.entry(position) {
-            let file = disk.open(&id.path(), OpenMode::Read).await?;
-            copies.extend(read_copy(&file, position, &entries).await?);
-            slot.insert(Frame { entries, is_restored: true });
+    while let Some(copy) = copies.pop() {
+        let Some(FileFrames { frames, copied_end }) = found.get_mut(&copy.file) else { continue };
+        *copied_end = copy.end().max(*copied_end);
+        if let btree_map::Entry::Vacant(slot) = frames.entry(copy.position) {
+            let file = disk.open(&copy.file.path(), OpenMode::Read).await?;
+            copies.extend(read_copies(&file, copy.position, &copy.entries).await?);
+            slot.insert(Frame { entries: copy.entries, is_restored: true });
         }
     }
     for (id, position, error) in unreadable {
@@ -64,12 +69,12 @@ pub(super) async fn read<D: Disk>(
             return Err(error);
         }
     }
-    let ranges = found.iter().map(|(id, FileFrames { frames, copied_end })| {
+    let coverage = found.iter().map(|(id, FileFrames { frames, copied_end })| {
         let ranges = frames.iter().map(|(at, frame)| *at..at + format::frame_len(&frame.entries));
-        let is_last = |end: &u64| frames.range(end..).next().is_none();
-        (id.number, ranges.chain(copied_end.filter(is_last).map(|end| end..end)).collect())
+        let durable = frames.iter().map(|(at, frame)| format::durable_before(*at, &frame.entries));
+        (id.number, Coverage { frames: ranges.collect(), fsynced: durable.fold(*copied_end, u64::max) })
     });
-    let integrity = Integrity::of(&ranges.collect(), manifests);
+    let integrity = Integrity::of(&coverage.collect(), manifests);
     Ok((found, integrity))
 }
 
@@ -121,16 +126,17 @@ async fn read_table(file: &impl File, rest: Range<u64>, buffer: &mut Bytes) -> R
     }
 }
 
-/// The copy in the frame at `position`, if it has a valid one.
-async fn read_copy(
+/// The valid copies in the frame at `position`.
+async fn read_copies(
     file: &impl File,
     position: u64,
     entries: &[Entry],
-) -> Result<Option<FrameCopy>, DiskError> {
-    let Some((at, entry)) = format::positions(position, entries).last().filter(|(_, it)| it.is_copy()) else {
-        return Ok(None);
-    };
-    Ok(or_unreadable(read_data(file, at, entry).await)?.and_then(|bytes| FrameCopy::decode(&bytes)))
+) -> Result<Vec<FrameCopy>, DiskError> {
+    let mut copies = Vec::new();
+    for (at, entry) in Vec::from_iter(format::positions(position, entries).filter(|(_, it)| it.is_copy())) {
+        copies.extend(or_unreadable(read_data(file, at, entry).await)?.and_then(|it| FrameCopy::decode(&it)));
+    }
+    Ok(copies)
 }
 
 /// The data of an entry, or `None` if it is torn or corrupt.

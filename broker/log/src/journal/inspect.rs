@@ -79,7 +79,7 @@ pub async fn inspect_journal<D: Disk>(disk: &D) -> Result<JournalReport, DiskErr
         for (start, frame) in of_file.frames {
             let mut entries = Vec::new();
             for (position, entry) in format::positions(start, &frame.entries) {
-                if entry.len > 0 && !entry.is_copy() {
+                if entry.len > 0 && entry.is_of_log() {
                     entries.push(JournalEntryReport {
                         partition: owners.get(&entry.key).cloned(),
                         offsets: entry.from..entry.to,

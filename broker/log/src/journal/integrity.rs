@@ -1,8 +1,8 @@
 //! Distinguishes corruption of the journal from a torn write. It performs no I/O.
 //!
-//! The writer begins a frame only after the fsync of the previous one in that file. So a file was fsynced up
-//! to the start of its last valid frame, and up to its length in the manifest. Invalid or missing bytes below
-//! that position are corruption. Those above it are a torn write, or are from an earlier use of the file.
+//! Each frame says how much of its file was fsynced before its write began, and so do a frame's copy and the
+//! manifest. Invalid or missing bytes below the highest such position are corruption. Those above it are a
+//! torn write, also if a valid frame follows them, or are from an earlier use of the file.
 
 use super::manifest::Manifest;
 use std::collections::BTreeMap;
@@ -23,6 +23,15 @@ impl fmt::Display for Location {
     }
 }
 
+/// What the frames of one file prove.
+#[derive(Debug, Default)]
+pub(super) struct Coverage {
+    /// The byte ranges of the frames with valid entries, in order.
+    pub(super) frames: Vec<Range<u64>>,
+    /// The bytes that they, or their copies, show to have been fsynced.
+    pub(super) fsynced: u64,
+}
+
 /// What the frames and the manifests prove about the journal.
 #[derive(Debug, Default)]
 pub(super) struct Integrity {
@@ -34,15 +43,9 @@ pub(super) struct Integrity {
 }
 
 impl Integrity {
-    /// `frames` has the byte ranges of each file's frames with valid entries, in order. An empty range
-    /// follows a last frame that is known to be fsynced. The keys of both maps are the numbers in the file
-    /// names.
-    pub(super) fn of(
-        frames: &BTreeMap<u64, Vec<Range<u64>>>,
-        manifests: &BTreeMap<u64, Manifest>,
-    ) -> Integrity {
-        let mut fsynced: BTreeMap<u64, u64> =
-            frames.iter().filter_map(|(file, frames)| Some((*file, frames.last()?.start))).collect();
+    /// The keys of both maps are the numbers in the file names.
+    pub(super) fn of(files: &BTreeMap<u64, Coverage>, manifests: &BTreeMap<u64, Manifest>) -> Integrity {
+        let mut fsynced: BTreeMap<u64, u64> = files.iter().map(|(file, it)| (*file, it.fsynced)).collect();
         for (number, manifest) in manifests {
             // The segments have the records of these files.
             fsynced.retain(|file, _| !(*number..manifest.first).contains(file));
@@ -52,7 +55,7 @@ impl Integrity {
             }
         }
         let last_lost = fsynced.iter().rev().find_map(|(&file, &length)| {
-            let position = last_gap(frames.get(&file).map_or(&[], Vec::as_slice), length)?;
+            let position = last_gap(files.get(&file).map_or(&[], |it| &it.frames), length)?;
             Some(Location { file, position })
         });
         Integrity { fsynced, last_lost }
@@ -71,7 +74,7 @@ fn last_gap(frames: &[Range<u64>], length: u64) -> Option<u64> {
         if frame.end < covered_from {
             return Some(frame.end);
         }
-        covered_from = frame.start;
+        covered_from = covered_from.min(frame.start);
     }
     (covered_from > 0).then_some(0)
 }

@@ -3,7 +3,8 @@
 use super::format::BLOCK;
 use crate::transactions_fixture::Step;
 use crate::{
-    AppendBatch, Directory, JournalReplay, JournalWriter, Log, LogConfig, OnLoss, PartitionName, Recovery,
+    AppendBatch, Directory, JournalReplay, JournalTicket, JournalWriter, Log, LogConfig, OnLoss,
+    PartitionName, Recovery,
 };
 use memory_disk::{MemoryDisk, finish};
 use model::limits::limits;
@@ -49,12 +50,19 @@ pub(super) fn joined(disk: &MemoryDisk, index: usize) -> TestLog {
     log
 }
 
+/// Writes one frame, and returns whether it is durable.
+pub(crate) fn write(writer: &mut JournalWriter<MemoryDisk>, tickets: &[JournalTicket], salt: u64) -> bool {
+    let Some(write) = finish(writer.place(tickets, || salt)).unwrap() else { return false };
+    let written = finish(write.run());
+    finish(writer.complete(tickets, written)).unwrap()
+}
+
 /// Appends a record to each log, and returns whether the journal made them durable.
 pub(super) fn commit(writer: &mut JournalWriter<MemoryDisk>, logs: &mut [TestLog]) -> bool {
     logs.iter_mut().for_each(|log| append(log, b"journaled"));
     let tickets: Vec<_> = logs.iter_mut().map(|log| log.begin_journal().unwrap()).collect();
     let salt = writer.next_number() + 77;
-    let is_written = finish(writer.write(&tickets, || salt)).unwrap();
+    let is_written = write(writer, &tickets, salt);
     logs.iter_mut().zip(tickets).all(|(log, ticket)| log.finish_journal(ticket.done(is_written)).is_some())
 }
 
@@ -277,7 +285,7 @@ fn entries_do_not_continue_a_log_that_another_program_rewrote() {
     append(&mut log, b"old");
     let ticket = log.begin_journal().unwrap();
     let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 4);
-    assert!(finish(writer.write(&[ticket], || 1)).unwrap());
+    assert!(write(&mut writer, &[ticket], 1));
     // Without its tokens in memory, the log truncates as a release without a journal does.
     log.durability.journal.tokens.clear();
     finish(log.truncate(base)).unwrap();

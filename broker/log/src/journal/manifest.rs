@@ -3,8 +3,9 @@
 //! ```text
 //! tidemark-NUMBER.journal-manifest     NUMBER is that of the process's first journal file
 //!
-//! "TMM2"  first: u64  files: u32  length: u64...  copy of the last frame's entries  CRC-32C: u32
-//! "TMM1"  first: u64  length: u64...  CRC-32C: u32                                  from earlier releases
+//! "TMM3"  first: u64  files: u32  length: u64...  (bytes: u32  copy)...  CRC-32C: u32
+//! "TMM2"  first: u64  files: u32  length: u64...  copy  CRC-32C: u32     from earlier releases
+//! "TMM1"  first: u64  length: u64...  CRC-32C: u32                       from earlier releases
 //! ```
 //!
 //! The frames alone cannot show that a file, or the end of one, is missing. A manifest may understate: the
@@ -19,7 +20,8 @@ use runtime::{Disk, DiskError};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const MAGIC: &[u8; 4] = b"TMM2";
+const MAGIC: &[u8; 4] = b"TMM3";
+const MAGIC_V2: &[u8; 4] = b"TMM2";
 const MAGIC_V1: &[u8; 4] = b"TMM1";
 
 /// The content of a manifest.
@@ -29,8 +31,8 @@ pub(super) struct Manifest {
     pub(super) first: u64,
     /// The fsynced bytes of that file and of each later one.
     pub(super) lengths: Vec<u64>,
-    /// The last listed frame, which no later frame may have copied yet.
-    pub(super) last_frame: Option<FrameCopy>,
+    /// The last listed frames, of which no listed frame has a copy.
+    pub(super) last_frames: Vec<FrameCopy>,
 }
 
 /// The name of the manifest of the process whose first journal file has this number.
@@ -54,7 +56,10 @@ impl Manifest {
         bytes.put_u64(self.first);
         bytes.put_u32(self.lengths.len() as u32);
         self.lengths.iter().for_each(|length| bytes.put_u64(*length));
-        self.last_frame.iter().for_each(|copy| bytes.put_slice(&copy.encode()));
+        for copy in &self.last_frames {
+            bytes.put_u32(copy.encoded_len() as u32);
+            bytes.put_slice(&copy.encode());
+        }
         bytes.put_u32(crc32c(&bytes));
         Bytes::from(bytes)
     }
@@ -64,13 +69,18 @@ impl Manifest {
         let (magic, mut body) = body.split_first_chunk()?;
         let first = body.try_get_u64().ok()?;
         let files = match magic {
-            MAGIC => body.try_get_u32().ok()? as usize,
+            MAGIC | MAGIC_V2 => body.try_get_u32().ok()? as usize,
             MAGIC_V1 => body.len() / 8,
             _ => return None,
         };
-        let (lengths, copy) = body.split_at_checked(files * 8)?;
+        let (lengths, mut copies) = body.split_at_checked(files * 8)?;
         let lengths = lengths.chunks_exact(8).map(|mut length| length.get_u64()).collect();
-        Some(Manifest { first, lengths, last_frame: FrameCopy::decode(copy) })
+        let mut last_frames = Vec::new();
+        while !copies.is_empty() {
+            let len = if magic == MAGIC { copies.try_get_u32().ok()? as usize } else { copies.len() };
+            last_frames.push(FrameCopy::decode(copies.split_off(..len)?)?);
+        }
+        Some(Manifest { first, lengths, last_frames })
     }
 }
 

@@ -19,6 +19,7 @@
 //! | `tickets` | a log's side: its tokens, and the appends that it has not handed to the journal yet |
 //! | `needed_files` | the files that a log needs, which it shares with the writer |
 //! | `writer` | writes frames, and reuses the files that no log needs |
+//! | `in_flight` | the frames that are being written, and the copies of entries that they carry |
 //! | `upkeep` | writes the manifest and prepares the next file, beside the frames |
 //! | `frames` | finds the frames of an earlier process, and restores corrupt entries from their copy |
 //! | `inspect` | describes those frames for an operator |
@@ -31,6 +32,7 @@
 mod checksum;
 mod format;
 mod frames;
+mod in_flight;
 mod inspect;
 mod integrity;
 pub(crate) mod kafka_guard;
@@ -43,6 +45,7 @@ mod upkeep;
 mod writer;
 
 pub(crate) use format::parse_token;
+pub use in_flight::FrameWrite;
 pub use inspect::{
     JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReport, inspect_journal,
 };
@@ -56,6 +59,9 @@ pub use writer::JournalWriter;
 #[cfg(test)]
 #[path = "corruption_test.rs"]
 mod corruption_tests;
+#[cfg(test)]
+#[path = "in_flight_test.rs"]
+mod in_flight_tests;
 #[cfg(test)]
 #[path = "journal_test.rs"]
 pub(crate) mod tests;

@@ -162,7 +162,7 @@ impl JournalReplay {
     /// Adds the entries of the frame at `position`.
     fn add_entries(&mut self, entries: &[Entry], file: usize, position: u64) {
         let mut stated_durable = None;
-        for (position, &entry) in format::positions(position, entries).filter(|(_, it)| !it.is_copy()) {
+        for (position, &entry) in format::positions(position, entries).filter(|(_, it)| it.is_of_log()) {
             if entry.len == 0 {
                 stated_durable = Some(entry.to);
                 continue;

@@ -108,7 +108,7 @@ impl JournalState {
     }
 }
 
-/// Appends of one log, for [`JournalWriter::write`](super::JournalWriter::write).
+/// Appends of one log, for [`JournalWriter::place`](super::JournalWriter::place).
 #[must_use = "nothing becomes durable until the ticket is written and finished"]
 pub struct JournalTicket {
     token: u64,
@@ -146,7 +146,7 @@ impl JournalTicket {
         self.appends.bytes
     }
 
-    /// The result, given what [`JournalWriter::write`](super::JournalWriter::write) returned for it.
+    /// The result, given whether the journal has made it durable.
     pub fn done(self, is_written: bool) -> JournalDone {
         JournalDone {
             token: self.token,
@@ -190,15 +190,19 @@ impl<D: Disk> Log<D> {
         self.durability.journal.issued_bytes + self.durability.journal.pending_bytes()
     }
 
+    /// Whether the journal has, or will get, all appends above the durable end.
+    pub fn awaits_only_journal(&self) -> bool {
+        let (journal, durable) = (&self.durability.journal, self.durable_end().0);
+        let from = journal.pending.as_ref().map_or(self.end.0, |pending| pending.from);
+        !journal.tokens.is_empty() && journal.continues_at(from, durable)
+    }
+
     /// Decides whether a prepared append of this size will get a ticket. Without `is_wanted` it will not.
     pub fn choose_journal(&mut self, bytes: usize, is_wanted: bool) -> bool {
-        let (durable, end) = (self.durable_end().0, self.end.0);
-        let journal = &mut self.durability.journal;
         if !is_wanted {
-            journal.skip_next_append();
+            self.durability.journal.skip_next_append();
         }
-        let from = journal.pending.as_ref().map_or(end, |pending| pending.from);
-        journal.keeps(bytes) && !journal.tokens.is_empty() && journal.continues_at(from, durable)
+        self.durability.journal.keeps(bytes) && self.awaits_only_journal()
     }
 
     /// Returns a ticket for the appends that no ticket covers. Returns `None` if there are none, or if they

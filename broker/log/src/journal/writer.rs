@@ -6,14 +6,18 @@
 //!
 //! An fsync of overwritten blocks changes no file metadata, so it takes one device write and not three.
 //! A prepared file therefore gets zeros, and the writer moves on to it at the end of the written blocks.
+//!
+//! Within those blocks, several frames of one file can be in flight. They complete in their order, and none
+//! after a failed one counts as written.
 
-use super::format::{self, Entry, FileId, FrameCopy};
+use super::format::{self, FileId};
+use super::in_flight::{FrameWrite, FramesInFlight};
 use super::manifest::{self, Manifest};
 use super::needed_files::NeedingLogs;
 use super::removal::remove_durably;
 use super::tickets::JournalTicket;
 use super::upkeep::{JournalUpkeep, ManifestChange, NextFile, UpkeepDone};
-use runtime::{Disk, DiskError, File, OpenMode};
+use runtime::{Disk, DiskError, OpenMode};
 use std::collections::VecDeque;
 use std::path::Path;
 use sync::Generations;
@@ -38,8 +42,8 @@ pub struct JournalWriter<D: Disk> {
     next_number: u64,
     /// All files, oldest first.
     files: VecDeque<JournalFile>,
-    /// The last of `files` and the position of its next frame, unless it is full.
-    active: Option<(D::File, u64)>,
+    /// The last of `files`, unless it is full or a write to it has failed, and no frame is in flight.
+    active: Option<D::File>,
     /// The file that follows the active one, and its written bytes. It has no frames, and is not in `files`.
     prepared: Option<(FileId, D::File, u64)>,
     logs: NeedingLogs,
@@ -52,8 +56,10 @@ pub struct JournalWriter<D: Disk> {
     is_upkeep_running: bool,
     /// The manifest on the disk, if there is one.
     manifest: Option<Manifest>,
-    /// The last frame, whose entries the next frame and the manifest repeat.
-    last_frame: Option<FrameCopy>,
+    /// Whether the oldest frame in flight is the first of a file that no upkeep has prepared. The manifest is
+    /// written when it completes.
+    awaits_manifest: bool,
+    frames: FramesInFlight,
 }
 
 impl<D: Disk> JournalWriter<D> {
@@ -74,79 +80,87 @@ impl<D: Disk> JournalWriter<D> {
             is_marked_buffered: false,
             is_upkeep_running: false,
             manifest: None,
-            last_frame: None,
+            awaits_manifest: false,
+            frames: FramesInFlight::default(),
         }
     }
 
-    /// Durably writes the tickets as one frame. `random` returns the salt for a new file.
+    /// Whether a frame with this many tickets and bytes of batches may be placed beside those in flight. A
+    /// write to new blocks would wait for the file's lock.
+    pub fn may_overlap(&self, tickets: usize, bytes: usize) -> bool {
+        self.frames.next_position().zip(self.files.back()).is_some_and(|(position, active)| {
+            position < self.file_bytes && position + self.frames.len_bound(tickets, bytes) <= active.written
+        })
+    }
+
+    /// Places the tickets as the next frame. No frame may be in flight, unless
+    /// [`JournalWriter::may_overlap`]. `random` returns the salt for a new file.
     ///
-    /// Returns false if the journal has its maximum size or the disk is full. After an error the caller must
+    /// Returns `None` if the journal has its maximum size or the disk is full. After an error the caller must
     /// take the log directory offline.
-    pub async fn write(
+    pub async fn place(
         &mut self,
         tickets: &[JournalTicket],
         random: impl FnOnce() -> u64,
-    ) -> Result<bool, DiskError> {
-        match self.write_frame(tickets, random).await {
-            Err(error) if error.is_shortage() => Ok(false),
-            result => result,
-        }
+    ) -> Result<Option<FrameWrite<D>>, DiskError> {
+        unless_short(self.place_frame(tickets, random).await)
     }
 
-    async fn write_frame(
+    async fn place_frame(
         &mut self,
         tickets: &[JournalTicket],
         random: impl FnOnce() -> u64,
-    ) -> Result<bool, DiskError> {
+    ) -> Result<Option<FrameWrite<D>>, DiskError> {
         let needs_file = !self.has_file();
         if needs_file {
             let next_file = self.plan_next_file(random, 0);
             if next_file.is_none() {
-                return Ok(false);
+                return Ok(None);
             }
             // The manifest is written after the first frame, unless it must stop listing the spare first.
             let is_listed =
                 next_file.as_ref().is_some_and(|next| next.spare.is_some()) && self.lists_oldest();
             self.run_upkeep(is_listed, next_file).await?;
         }
-        let copy = self.last_frame.as_ref().map(FrameCopy::encode);
-        let entries = tickets.iter().flat_map(JournalTicket::entries);
-        let entries: Vec<_> = entries.chain(copy.as_deref().map(Entry::of_copy)).collect();
-        if self.prefers_prepared(format::frame_len(&entries))
+        let frame = self.frames.assemble(tickets);
+        if self.frames.is_empty()
+            && self.prefers_prepared(frame.len())
             && let Some((id, file, written)) = self.prepared.take()
         {
             assert_eq!(id.number, self.next_number, "the files' numbers have a gap");
             assert!(self.files.len() < self.files_max, "the journal exceeds {} files", self.files_max);
             self.next_number += 1;
             self.files.push_back(JournalFile { id, fsynced: 0, written });
-            self.active = Some((file, 0));
+            self.active = Some(file);
         }
-        // After a failed write the file stays inactive.
-        let Some((file, position)) = self.active.take() else { return Ok(false) };
+        let Some(file) = self.active.clone() else { return Ok(None) };
         if !self.is_marked_buffered && tickets.iter().any(|ticket| ticket.is_buffered) {
             // It matters only after a kill, so it needs no fsync.
             self.disk.open(Path::new(&format::buffered_name(self.first_number)), OpenMode::Truncate).await?;
             self.is_marked_buffered = true;
         }
-        let last = self.files.back_mut().expect("the active file is listed");
-        assert_eq!(position, last.fsynced, "a frame does not follow the last one of {:?}", last.id);
-        assert!(
-            position.is_multiple_of(format::BLOCK),
-            "a frame at {position} shares a block with an fsynced one"
-        );
-        let data = tickets.iter().flat_map(JournalTicket::pieces).cloned().chain(copy);
-        let frame = format::encode((last.id.salt, position), &entries, data);
-        let next = position + frame.iter().map(|part| part.len() as u64).sum::<u64>();
-        assert_eq!(next - position, format::frame_len(&entries), "a frame differs from its entries");
-        file.write_durably(position, frame).await?;
-        last.fsynced = next;
-        tickets.iter().for_each(|ticket| self.logs.add(&ticket.needs, last.id.number, ticket.to));
-        self.last_frame = Some(FrameCopy { file: last.id, position, entries });
-        self.active = (next < self.file_bytes).then_some((file, next));
-        if needs_file {
-            self.update_manifest().await?;
+        self.awaits_manifest |= needs_file;
+        let last = self.files.back().expect("the active file is listed");
+        Ok(Some(self.frames.place(frame, file, (last.id, last.fsynced))))
+    }
+
+    /// Completes the oldest frame in flight, given its tickets and the result of its write. Returns whether
+    /// they are durable. After an error the caller must take the log directory offline.
+    pub async fn complete(
+        &mut self,
+        tickets: &[JournalTicket],
+        written: Result<(), DiskError>,
+    ) -> Result<bool, DiskError> {
+        let (end, awaits_manifest) =
+            (self.frames.complete(written.is_ok()), std::mem::take(&mut self.awaits_manifest));
+        if self.frames.is_empty() && end.is_none_or(|end| end >= self.file_bytes) {
+            self.active = None;
         }
-        Ok(true)
+        let Some(end) = end else { return unless_short(written.map(|()| false)) };
+        let last = self.files.back_mut().expect("the active file is listed");
+        last.fsynced = end;
+        tickets.iter().for_each(|ticket| self.logs.add(&ticket.needs, last.id.number, ticket.to));
+        if awaits_manifest { unless_short(self.update_manifest().await.map(|_| true)) } else { Ok(true) }
     }
 
     /// Whether a frame of `len` bytes should start the prepared file.
@@ -170,22 +184,22 @@ impl<D: Disk> JournalWriter<D> {
         self.run_upkeep(true, None).await
     }
 
-    /// Whether [`JournalWriter::write`] has a file to write to. Nothing else but such a write may run beside
-    /// an upkeep.
+    /// Whether [`JournalWriter::place`] has a file for a frame. Nothing else but such frames may be written
+    /// beside an upkeep.
     pub fn has_file(&self) -> bool {
         self.active.is_some() || self.prepared.is_some()
     }
 
     /// With `may_grow`, plans the next file if it will be needed soon. With that file or with
-    /// `is_manifest_due`, plans an update of the manifest. Returns `None` if there is nothing to do, or if an
-    /// upkeep is running.
+    /// `is_manifest_due`, plans an update of the manifest. Returns `None` if there is nothing to do, or if it
+    /// must wait for other work.
     pub fn begin_upkeep(
         &mut self,
         is_manifest_due: bool,
         may_grow: bool,
         random: impl FnOnce() -> u64,
     ) -> Option<JournalUpkeep<D>> {
-        if self.is_upkeep_running {
+        if self.is_upkeep_running || self.awaits_manifest {
             return None;
         }
         let bytes = self.next_file_bytes().filter(|_| may_grow && self.prepared.is_none());
@@ -278,7 +292,7 @@ impl<D: Disk> JournalWriter<D> {
         let spares = self.spares().min(inactive);
         let lengths = self.files.iter().skip(spares).map(|file| file.fsynced).collect();
         let first = self.files.get(spares)?.id.number;
-        Some(Manifest { first, lengths, last_frame: self.last_frame.clone() })
+        Some(Manifest { first, lengths, last_frames: self.frames.uncopied().to_vec() })
     }
 
     /// Whether the manifest on the disk lists the oldest file.
@@ -336,6 +350,7 @@ impl<D: Disk> JournalWriter<D> {
     /// As [`JournalWriter::remove_spare`], but keeps the prepared file.
     pub async fn remove_oldest(&mut self) -> Result<bool, DiskError> {
         assert!(!self.is_upkeep_running, "an upkeep is running");
+        assert!(self.frames.is_empty(), "a frame is in flight");
         if self.spares() == 0 {
             return Ok(false);
         }
@@ -352,4 +367,9 @@ impl<D: Disk> JournalWriter<D> {
         }
         Ok(true)
     }
+}
+
+/// The journal declines tickets for which it lacks space or descriptors.
+fn unless_short<T: Default>(result: Result<T, DiskError>) -> Result<T, DiskError> {
+    result.or_else(|error| if error.is_shortage() { Ok(T::default()) } else { Err(error) })
 }

@@ -82,7 +82,7 @@ fn records_after_a_corrupt_entry_of_the_journal_are_recovered() {
                 finish(log.sync_now()).unwrap();
                 continue;
             };
-            let (is_written, [ticket]) = (finish(writer.write(&tickets, || 9)).unwrap(), tickets);
+            let (is_written, [ticket]) = (journal::tests::write(&mut writer, &tickets, 9), tickets);
             assert!(log.finish_journal(ticket.done(is_written)).is_some());
         }
     });

@@ -74,6 +74,9 @@ records::message! {
         replica_directory_id: Uuid, "17+", tag(0, "17+"), ignorable;
         /// The follower's high watermark; -1 if unknown, `i64::MAX` if not reported.
         high_watermark: i64, "18+", default(i64::MAX), tag(1, "18+"), ignorable;
+        /// One past the follower's last durable record, if that is below `fetch_offset`; otherwise -1. Only
+        /// Tidemark sends it, and only to a leader that advertises it.
+        durable_offset: i64, "15+", default(-1), tag(10000, "15+"), ignorable;
     }
 
     /// A topic with partitions to remove from the session.

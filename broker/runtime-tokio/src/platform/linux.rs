@@ -6,7 +6,7 @@ use rustix::fd::{AsRawFd, BorrowedFd, OwnedFd};
 use rustix::fs::{Advice, AtFlags, FallocateFlags, FlockOperation, Mode, OFlags, ResolveFlags};
 use rustix::io::{Errno, ReadWriteFlags, Result};
 use rustix::process::Rlimit;
-use std::io::IoSliceMut;
+use std::io::{IoSlice, IoSliceMut};
 use std::num::NonZeroU64;
 use std::path::Path;
 
@@ -91,6 +91,10 @@ impl Platform for Linux {
         let mut flags = rustix::fs::fcntl_getfl(file)?;
         flags.set(OFlags::DIRECT, is_enabled);
         rustix::fs::fcntl_setfl(file, flags)
+    }
+
+    fn write_direct_durably(&self, file: BorrowedFd<'_>, bytes: &[u8], offset: u64) -> Result<usize> {
+        rustix::io::pwritev2(file, &[IoSlice::new(bytes)], offset, ReadWriteFlags::DSYNC)
     }
 
     fn allocate(&self, file: BorrowedFd<'_>, len: u64) {

@@ -82,6 +82,11 @@ pub(crate) trait Platform: Debug + Sync + std::panic::RefUnwindSafe {
     /// Turns direct I/O on or off for all writes through `file`. It fails if the file system lacks it.
     fn set_direct(&self, file: BorrowedFd<'_>, is_enabled: bool) -> Result<()>;
 
+    /// Writes with direct I/O, and makes those bytes durable. Its result does not depend on other writes.
+    fn write_direct_durably(&self, _file: BorrowedFd<'_>, _bytes: &[u8], _offset: u64) -> Result<usize> {
+        Err(rustix::io::Errno::OPNOTSUPP)
+    }
+
     /// Tries to allocate the first `len` bytes.
     fn allocate(&self, _file: BorrowedFd<'_>, _len: u64) {}
 

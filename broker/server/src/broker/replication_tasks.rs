@@ -117,6 +117,7 @@ impl<R: Runtime> Startup<R> {
             image,
             request_settings: metadata.request_settings.clone(),
             space: dir.space.clone(),
+            journal: dir.journal.clone(),
             directory: storage.dirs.data[index].id(),
             remote: storage.remote.clone(),
         };

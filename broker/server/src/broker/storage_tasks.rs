@@ -136,10 +136,11 @@ fn start_shard<R: Runtime>(
         Shard::new(own.clone(), &settings, TailCache::new(budget.clone()), dir.clone(), handles.clone())
     };
     let mut next = Some((new(), inbox));
-    rt.spawn_detached("shard", async move {
+    let run = async move {
         while let Some((shard, inbox)) = next {
             next = shard.run(inbox).await.map(|inbox| (new(), inbox));
         }
-    });
+    };
+    rt.spawn_detached("shard", rt.inline(run));
     sender
 }

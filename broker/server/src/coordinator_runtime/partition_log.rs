@@ -238,8 +238,15 @@ impl CoordinatorLog {
         };
         // Wait for as long as this broker leads. The client's request may time out sooner.
         let deadline = Instant(u64::MAX);
-        let produce =
-            Produce { parts: vec![part], acks: Acks::All, has_request_quota: false, deadline, applied, done };
+        let produce = Produce {
+            parts: vec![part],
+            acks: Acks::All,
+            has_request_quota: false,
+            deadline,
+            applied,
+            memory: None,
+            done,
+        };
         self.shards.send(self.shards.shard_of(self.key), Message::Produce(produce)).await;
         (handled, result)
     }

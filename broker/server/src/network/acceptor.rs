@@ -128,7 +128,7 @@ impl<R: Runtime> Acceptor<R> {
                     });
                     let serving =
                         connection::run(self.shared.clone(), Accepted::New(stream), peer, slot, login);
-                    rt.spawn_detached("connection", serving);
+                    rt.spawn_detached("connection", rt.inline(serving));
                 }
                 Some(Verdict::OverAddressLimit(at)) => {
                     self.set_aside(stream, peer, Otherwise::Close(at)).await

@@ -5,9 +5,11 @@
 //!            one request at a time                        only the waits overlap
 //! ```
 //!
-//! A request starts when the previous one has been applied, and responses are sent in request order. A
-//! request that cannot be parsed closes the connection, because the bytes after it cannot be trusted. `http`
-//! takes over a connection with an HTTP request, even before the broker has joined the cluster; Kafka
+//! A request starts when the previous one has been applied, or when it is a produce request that can follow
+//! the earlier ones into the shards' queues. Responses are sent in request order.
+//!
+//! A request that cannot be parsed closes the connection, because the bytes after it cannot be trusted.
+//! `http` takes over a connection with an HTTP request, even before the broker has joined the cluster; Kafka
 //! requests from clients wait until then. Memory that the client can hold is leased from `client_pools`, and
 //! `progress.rs` reports when the client stalls. On a secured listener, `login` runs first.
 
@@ -183,7 +185,7 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
         stats: connection.stats.clone(),
         idle_max,
     };
-    let mut responder_task = rt.spawn("responder", responder.run(responses));
+    let mut responder_task = rt.spawn("responder", rt.inline(responder.run(responses)));
     let requests = RequestLoop::new(rt, context, listener_type, &client, queue);
     let end = requests.run(&mut reader, &mut session, &mut connection, idle_max).await;
     // Any other connection frees its buffers now.

@@ -204,6 +204,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
         let RequestLoop { rt, context, listener_type, peer, class, ref budget, ref queue, .. } = *self;
         let parsed = handlers::parse(frame).map_err(CloseReason::Malformed)?;
         parsed.count(&connection.stats, connection.is_follower, arrived);
+        connection.wait_for_turn(parsed.api).await;
         let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
         let mut pending_bytes = parsed.retained_bytes();
         let kib = pending_kib(pending_bytes).max(least);

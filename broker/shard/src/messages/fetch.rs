@@ -92,6 +92,10 @@ pub struct ReplicaFetch {
     /// Its broker epoch, from version 15 of Fetch on.
     pub broker: Option<BrokerEpoch>,
     pub start: Offset,
+    /// Its durable end, if that may be below the fetch offset.
+    pub durable: Option<Offset>,
+    /// Whether it only reports that, because the records from its fetch offset are on their way to it.
+    pub is_report: bool,
     /// Whether it has exceeded its replication quota. It then gets no records, unless commits wait for it.
     pub throttled: bool,
 }

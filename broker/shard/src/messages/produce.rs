@@ -6,6 +6,7 @@ use model::{Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey, Producer
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, ProduceValidationError};
 use runtime::Acks;
+use std::sync::Arc;
 use tokio::sync::oneshot;
 
 /// Append at most one batch to each of several partitions.
@@ -17,13 +18,18 @@ pub struct Produce {
     pub has_request_quota: bool,
     /// When the request stops waiting for followers. The leader's own fsync may take longer.
     pub deadline: Instant,
-    /// Sent when every part is appended or rejected, so that the connection's next request may start. Carries
+    /// Sent when every part is appended or rejected, so that any request of the connection may start. Carries
     /// the time taken if `timed`, otherwise zero.
     pub applied: oneshot::Sender<Duration>,
+    /// The reservation of a sender that does not wait for `applied`. It is dropped with that.
+    pub memory: Option<SharedReservation>,
     /// Sent when every part has satisfied `acks` or failed. If no part has to wait, it is sent before
     /// `applied`.
     pub done: oneshot::Sender<Vec<Produced>>,
 }
+
+/// Memory that the shards of one request hold together.
+pub type SharedReservation = Arc<dyn Send + Sync>;
 
 /// The records for one partition, as received.
 pub struct ProducePart {

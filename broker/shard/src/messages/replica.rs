@@ -62,7 +62,7 @@ pub enum FetchContinuation {
     From(FetchPosition),
     /// Fetch from the same position.
     Same,
-    /// Wait for the [`FetchAssignment`] that follows the fsync.
+    /// Wait for the next [`FetchAssignment`]: an early position, or the one that follows the fsync.
     Later,
     /// The data could not be applied. Fetch from the same position after a backoff.
     Again,
@@ -76,9 +76,23 @@ pub struct FetchPosition {
     pub epoch: LeaderEpoch,
     /// The fetch offset: the follower's log end.
     pub from: Offset,
+    /// The end of the records that the follower acknowledges. It is below `from` only during an fsync.
+    pub durable: Offset,
     /// The epoch of the last record; unknown when there is none.
     pub last: LeaderEpoch,
     pub start: Offset,
+}
+
+impl FetchPosition {
+    /// Whether only a leader that reads the durable offset may get this position.
+    pub fn is_early(&self) -> bool {
+        self.durable < self.from
+    }
+
+    /// Whether a response to either position applies to the other.
+    pub fn fetches_same(&self, other: &FetchPosition) -> bool {
+        *self == FetchPosition { durable: self.durable, ..*other }
+    }
 }
 
 /// A shard's instruction to start, move or stop the fetching of a partition.

@@ -7,6 +7,8 @@
 //!                                   └─ no records, or cannot be applied now ───────▶ same position
 //! ```
 //!
+//! A small durable append also has an early position, from which the follower fetches during the fsync.
+//!
 //! Data fetched for an earlier role is dropped. A truncation waits for the log's other I/O, and until its
 //! records are set aside.
 
@@ -113,6 +115,11 @@ impl Replicas {
             Err(NotApplied::NoSpace) => FetchContinuation::Again,
             Err(NotApplied::DirectoryFailed) => FetchContinuation::Stop,
         };
+        // An earlier fsync may have just sent an assignment, which a reply could overtake.
+        if matches!(step, FetchContinuation::From(position) if position.is_early()) {
+            self.update_fetcher(store, key);
+            return self.reply_to_fetcher(id, FetchContinuation::Later);
+        }
         self.reply_to_fetcher(id, step)
     }
 

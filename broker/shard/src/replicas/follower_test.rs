@@ -8,6 +8,7 @@ fn fetcher_with_stale_position_gets_the_current_one() {
     let at = |from| FetchPosition {
         epoch: LeaderEpoch(1),
         from: Offset(from),
+        durable: Offset(from),
         last: LeaderEpoch(1),
         start: Offset(0),
     };

@@ -24,8 +24,8 @@ pub struct FollowerFetch<'a, D: Disk> {
     /// The log start offset to report.
     pub start: Offset,
     pub is_in_sync: bool,
-    /// Whether the follower gets no records, because of its quota.
-    pub is_throttled: bool,
+    /// Whether the follower gets no records: it has exceeded its quota, or they are on their way.
+    pub gets_no_records: bool,
 }
 
 impl Replicas {
@@ -83,10 +83,11 @@ impl Replicas {
             // A follower joins the ISR once it begins no earlier than it was told to.
             let their_start = if theirs >= start { theirs.max(ours) } else { theirs };
             let eligible = self.isr_checks.is_eligible(id, broker);
-            let fetched = Fetched { from: part.from, start: their_start, broker, eligible };
+            let durable = replica.durable.map_or(part.from, |durable| durable.min(part.from));
+            let fetched = Fetched { from: part.from, durable, start: their_start, broker, eligible };
             step = leader.follower_fetched(id, &fetched, now).map_err(error_codes::unknown_follower)?;
         }
-        let is_throttled = replica.throttled && !leader.waits_for(replica.id, now);
+        let gets_no_records = replica.is_report || (replica.throttled && !leader.waits_for(replica.id, now));
         let is_in_sync = leader.isr().contains(replica.id);
         let lacks_start = log.missing_prefix().as_ref().map(|it| it.is_confirmed_by_follower(ours));
         // For most partitions nothing has changed that a request waits for.
@@ -98,7 +99,7 @@ impl Replicas {
             divergence,
             start,
             is_in_sync,
-            is_throttled,
+            gets_no_records,
         })
     }
 

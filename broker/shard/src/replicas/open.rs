@@ -6,6 +6,7 @@ use crate::messages::replica::{FetchPosition, Role};
 use crate::topic_stats::TopicStats;
 use log::{Damage, Log};
 use model::config::Durability;
+use model::limits::limits;
 use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
 use protocol::ErrorCode;
@@ -186,9 +187,13 @@ impl Open {
     /// The leader and the fetch position. `None` for a leader, or while the follower must not fetch.
     pub(super) fn position<D: Disk>(&self, log: &Log<D>) -> Option<(BrokerId, FetchPosition)> {
         let RoleState::Follower(follower) = &self.role else { return None };
+        // This limits the bytes above the durable end. An append during a segment's fsync would also slow
+        // that.
+        let is_short = || log.awaits_only_journal() && log.journal_backlog() < limits().ticket_bytes;
         let position = FetchPosition {
             epoch: follower.epoch(),
-            from: follower.position()?,
+            from: follower.position().or_else(|| follower.early_position().filter(|_| is_short()))?,
+            durable: follower.position().unwrap_or(follower.ends().durable.0),
             last: log.latest_epoch().unwrap_or(LeaderEpoch::UNKNOWN),
             start: log.log_start(),
         };

@@ -2,6 +2,7 @@
 
 use super::delayed::DelayedProduce;
 use crate::messages::Produce;
+use crate::messages::produce::SharedReservation;
 use crate::store::{PartResult, QueuedPart};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
@@ -18,6 +19,7 @@ pub(super) struct OpenRequest {
     pub(super) applied: oneshot::Sender<Duration>,
     /// When the shard began its first part, if the request quota counts that.
     pub(super) charged_from: Option<Instant>,
+    memory: Option<SharedReservation>,
     parts_left: usize,
 }
 
@@ -31,14 +33,14 @@ pub(super) struct ProduceRequests {
 impl ProduceRequests {
     /// Adds a request, which must have parts, and returns those.
     pub(super) fn add(&mut self, produce: Produce, now: Instant) -> impl Iterator<Item = QueuedPart> + use<> {
-        let Produce { parts, acks, has_request_quota, deadline, applied, done } = produce;
+        let Produce { parts, acks, has_request_quota, deadline, applied, memory, done } = produce;
         assert!(!parts.is_empty(), "a request without parts");
         let (request, parts_left) = (self.next, parts.len());
         self.next += 1;
         let results = DelayedProduce::new(done, parts_left, now);
         self.open.insert(
             request,
-            OpenRequest { results, acks, deadline, applied, charged_from: None, parts_left },
+            OpenRequest { results, acks, deadline, applied, charged_from: None, memory, parts_left },
         );
         parts.into_iter().map(move |part| QueuedPart { request, acks, has_request_quota, part })
     }
@@ -64,8 +66,9 @@ impl ProduceRequests {
     /// Drops the reply channels of all requests, whose senders then report KAFKA_STORAGE_ERROR. The parts may
     /// still be appended.
     pub(super) fn fail_all(&mut self) {
-        for open in self.open.values_mut().filter(|open| !open.applied.is_closed()) {
-            open.applied = oneshot::channel().0;
+        let is_awaited = |open: &&mut OpenRequest| !open.applied.is_closed() || open.memory.is_some();
+        for open in self.open.values_mut().filter(is_awaited) {
+            (open.applied, open.memory) = (oneshot::channel().0, None);
             open.results.drop_reply();
         }
     }

@@ -35,6 +35,7 @@ fn errors_after_resignation(high_watermark: Offset) -> Vec<Option<ErrorCode>> {
         has_request_quota: false,
         deadline: Instant(9),
         applied,
+        memory: None,
         done,
     };
     let id = requests.add(produce, Instant(0)).next().unwrap().request;

@@ -104,17 +104,17 @@ impl Reader<'_> {
         fetched: &FollowerFetch<'_, D>,
         part: &FetchPart,
     ) -> PartitionRead {
-        let FollowerFetch { ref partition, divergence, start, is_in_sync, is_throttled } = *fetched;
+        let FollowerFetch { ref partition, divergence, start, is_in_sync, gets_no_records } = *fetched;
         let (high_watermark, end) = (partition.high_watermark(), partition.log.end().0);
-        // A throttled fetch waits only for its deadline.
-        let read_limit = if is_throttled { NEVER } else { end };
+        // Such a fetch waits only for its deadline, or for the next one.
+        let read_limit = if gets_no_records { NEVER } else { end };
         let mut found = PartitionRead {
             divergence: divergence.map(LogDivergence::At),
             // The high watermark can advance without a notification, and a follower joins the ISR by a fetch.
             is_idle: part.from >= read_limit && divergence.is_none() && high_watermark == end && is_in_sync,
             ..without_records(high_watermark, partition.last_stable_offset(), start, read_limit)
         };
-        if divergence.is_none() && !is_throttled {
+        if divergence.is_none() && !gets_no_records {
             self.fill(partition, part, &mut found);
         }
         found

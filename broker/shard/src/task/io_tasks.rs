@@ -36,12 +36,13 @@ impl<R: Runtime> IoTasks<R> {
         let groups = Priority::ALL.map(|_| {
             let (groups, mut inbox) = mpsc::channel::<SyncGroup<R::Disk>>(1);
             let (own, dir, outcomes) = (rt.clone(), dir.clone(), outcomes.0.clone());
-            rt.spawn_detached("syncs", async move {
+            let run = async move {
                 let mut timer = DeadlineTimer::new(&own);
                 while let Some(group) = inbox.recv().await {
                     let _ = outcomes.send(group.run(&own, &dir, &mut timer).await);
                 }
-            });
+            };
+            rt.spawn_detached("syncs", rt.inline(run));
             groups
         });
         IoTasks {

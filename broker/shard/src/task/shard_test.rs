@@ -118,7 +118,15 @@ impl Fixture {
             transaction,
         }];
         let (deadline, applied) = (self.rt.now() + Duration::from_secs(5), oneshot::channel().0);
-        Message::Produce(Produce { parts, acks, has_request_quota: false, deadline, applied, done })
+        Message::Produce(Produce {
+            parts,
+            acks,
+            has_request_quota: false,
+            deadline,
+            applied,
+            memory: None,
+            done,
+        })
     }
 
     /// The base offset, or the error.
@@ -139,7 +147,14 @@ impl Fixture {
     }
 
     fn fetch_as_follower(&self, from: i64) {
-        let replica = ReplicaFetch { id: OTHER, broker: None, start: Offset::ZERO, throttled: false };
+        let replica = ReplicaFetch {
+            id: OTHER,
+            broker: None,
+            start: Offset::ZERO,
+            durable: None,
+            is_report: false,
+            throttled: false,
+        };
         self.fetch(from, Some(replica)).unwrap();
     }
 }

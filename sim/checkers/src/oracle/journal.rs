@@ -22,6 +22,8 @@ pub(super) struct Entry {
     pub(super) table: Range<usize>,
     /// The position of its batches.
     pub(super) position: usize,
+    /// The bytes of the file that were fsynced before its frame was written.
+    fsynced_before: usize,
 }
 
 /// The intact entries of a data directory's journal, oldest first.
@@ -48,11 +50,12 @@ impl Journal {
                 position = end.next_multiple_of(BLOCK);
             }
         }
-        let copy_in = |file: FileId, position, table| {
-            rows(position, table).last().filter(|row| row.from == -1)?.intact(contents[&file])
+        let copies_in = |file: FileId, position, table| {
+            let bytes: &[u8] = contents[&file];
+            rows(position, table).filter(|row| row.from == -1).filter_map(move |row| row.intact(bytes))
         };
-        let mut copies: Vec<&[u8]> = manifests.iter().map(|it| it.copy).collect();
-        copies.extend(tables.iter().filter_map(|((file, position), table)| copy_in(*file, *position, table)));
+        let mut copies: Vec<&[u8]> = manifests.iter().flat_map(|it| it.copies.clone()).collect();
+        copies.extend(tables.iter().flat_map(|((file, position), table)| copies_in(*file, *position, table)));
         while let Some(mut copy) = copies.pop() {
             let (Ok(number), Ok(salt), Ok(at)) = (copy.try_get_u64(), copy.try_get_u64(), copy.try_get_u64())
             else {
@@ -61,16 +64,18 @@ impl Journal {
             if contents.contains_key(&(number, salt))
                 && tables.insert(((number, salt), at as usize), copy).is_none()
             {
-                copies.extend(copy_in((number, salt), at as usize, copy));
+                copies.extend(copies_in((number, salt), at as usize, copy));
             }
         }
         let mut entries = Vec::new();
         for ((file, start), table) in tables {
+            let overlap = rows(start, table).find(|row| row.from == -1 && row.data.is_empty());
+            let fsynced_before = overlap.map_or(start, |row| row.to as usize);
             for row in rows(start, table).filter(|row| row.from >= 0 && row.intact(contents[&file]).is_some())
             {
                 let (Row { key, from, to, data, .. }, table) = (row, start..start + 12 + table.len());
                 let (position, batches) = (data.start, contents[&file].slice(data));
-                entries.push(Entry { key, from, to, batches, salt: file.1, table, position });
+                entries.push(Entry { key, from, to, batches, salt: file.1, table, position, fsynced_before });
             }
         }
         Journal(entries)
@@ -78,7 +83,10 @@ impl Journal {
 
     /// Whether a later frame in the same file proves that the entry was fsynced.
     pub(super) fn is_followed(&self, entry: &Entry) -> bool {
-        self.0.iter().rfind(|last| last.salt == entry.salt).is_some_and(|last| last.table != entry.table)
+        self.0
+            .iter()
+            .rfind(|last| last.salt == entry.salt)
+            .is_some_and(|last| last.fsynced_before > entry.position)
     }
 
     /// The entries for which the log in `dir` has a token.
@@ -114,16 +122,21 @@ type FileId = (u64, u64);
 struct Manifest<'a> {
     /// The numbers of its process's files that no log needs.
     spare: Range<u64>,
-    /// The copy of the last frame's entries.
-    copy: &'a [u8],
+    /// The copies of the last frames' entries.
+    copies: Vec<&'a [u8]>,
 }
 
 fn manifest<'a>(path: &str, bytes: &'a [u8]) -> Option<Manifest<'a>> {
     let own = number(path.strip_suffix(".journal-manifest")?)?;
     let (body, _) = bytes.split_last_chunk().filter(|(body, crc)| crc32c(body).to_be_bytes() == **crc)?;
-    let mut rest = body.strip_prefix(b"TMM2")?;
+    let mut rest = body.strip_prefix(b"TMM3")?;
     let (first, files) = (rest.get_u64(), rest.get_u32() as usize);
-    Some(Manifest { spare: own..first, copy: &rest[8 * files..] })
+    rest.advance(8 * files);
+    let copies = std::iter::from_fn(|| {
+        let len = rest.try_get_u32().ok()? as usize;
+        rest.split_off(..len)
+    });
+    Some(Manifest { spare: own..first, copies: copies.collect() })
 }
 
 /// The entries of the frame at `position`, if they are intact.

@@ -48,8 +48,10 @@ struct LastFetch {
     request: Fetched,
     at: Instant,
     leader_end: Offset,
-    /// Whether the follower had reached the leader's log end as of this fetch or the one before.
-    keeps_pace: bool,
+    /// The last fetch that showed it to be caught up, if each since has reached a log end of the leader.
+    paced_at: Option<Instant>,
+    /// The first such log end that it had not made durable, and when the leader had it.
+    unconfirmed: Option<(Instant, Offset)>,
 }
 
 #[derive(Debug)]
@@ -156,7 +158,8 @@ impl Expected {
         let (offset, since) = (self.high_watermark, latest.unwrap_or(now));
         let readable = members().filter_map(|id| {
             let LastFetch { request, at, .. } = self.last(id)?;
-            (at >= since && (request.start..=request.from).contains(&offset)).then_some((id, request.from))
+            (at >= since && (request.start..=request.durable).contains(&offset))
+                .then_some((id, request.durable))
         });
         let is_equal = leader.followers_with_offset(offset, since).eq(readable);
         ensure!(is_equal, "the leader offers the wrong read replicas for offset {offset}");
@@ -169,8 +172,14 @@ impl Expected {
         }
         let known_ends = [Some((now, leader_end)), self.fetches[at].map(|last| (last.at, last.leader_end))];
         let reached = known_ends.into_iter().flatten().find(|(_, end)| request.from >= *end);
-        self.caught_up[at] = reached.map(|(time, _)| time).or(self.caught_up[at]);
-        self.fetches[at] = Some(LastFetch { request, at: now, leader_end, keeps_pace: reached.is_some() });
+        let (paced_at, earlier) = self.fetches[at].map_or((None, None), |it| (it.paced_at, it.unconfirmed));
+        let (confirmed, waiting): (Vec<_>, Vec<_>) =
+            earlier.into_iter().chain(reached).partition(|(_, end)| request.durable >= *end);
+        self.caught_up[at] =
+            confirmed.iter().map(|(time, _)| Some(*time)).fold(self.caught_up[at], Option::max);
+        let paced_at = reached.and(if confirmed.is_empty() { paced_at } else { Some(now) });
+        let unconfirmed = waiting.first().copied();
+        self.fetches[at] = Some(LastFetch { request, at: now, leader_end, paced_at, unconfirmed });
     }
 
     /// Only the expansion of an ISR that has its minimum size takes effect before the metadata arrives.
@@ -188,7 +197,7 @@ impl Expected {
             let end = self
                 .followers()
                 .filter(|id| self.waits_for(*id, now))
-                .map(|id| self.last(id).map_or(Offset::ZERO, |last| last.request.from))
+                .map(|id| self.last(id).map_or(Offset::ZERO, |last| last.request.durable))
                 .fold(self.own_end(ends), std::cmp::min);
             self.high_watermark = self.high_watermark.max(end);
         }
@@ -200,11 +209,11 @@ impl Expected {
         let belongs = |id: BrokerId| match input {
             Input::Fetched(follower, request) if *follower == id && !isr.contains(id) => {
                 request.eligible
-                    && request.from >= self.high_watermark.max(self.epoch_start)
+                    && request.durable >= self.high_watermark.max(self.epoch_start)
                     && request.start >= ends.start
             }
             Input::Tick if id != self.me && isr.contains(id) => {
-                self.last(id).is_some_and(|last| last.request.from == ends.log.0)
+                self.last(id).is_some_and(|last| last.request.durable == ends.log.0)
                     || self.caught_up[id.0 as usize].is_some_and(|at| now <= at + self.config.lag_max)
             }
             _ => isr.contains(id),
@@ -239,7 +248,7 @@ impl Expected {
     }
 
     fn join_deadline(&self, id: BrokerId) -> Option<Instant> {
-        self.last(id).filter(|last| last.request.eligible && last.keeps_pace).map(|last| last.at + JOIN_WAIT)
+        Some(self.last(id).filter(|last| last.request.eligible)?.paced_at? + JOIN_WAIT)
     }
 
     fn waits_for(&self, id: BrokerId, now: Instant) -> bool {

@@ -88,6 +88,7 @@ struct HeldFetch {
     epoch: LeaderEpoch,
     last: LeaderEpoch,
     from: Offset,
+    durable: Offset,
     start: Offset,
     broker: BrokerEpoch,
 }
@@ -288,9 +289,11 @@ impl Cluster {
     fn build_fetch(&self, at: usize) -> Option<HeldFetch> {
         let replica = &self.replicas[at];
         let Some((broker, Role::Follower(follower))) = &replica.up else { return None };
-        let from = follower.position()?;
+        // One of the brokers never fetches during its fsync.
+        let from = follower.position().or(follower.early_position().filter(|_| at != 2))?;
+        let durable = acknowledged_end(self.durability, follower.ends());
         let (epoch, last, start) = (follower.epoch(), replica.log.last_epoch(), Offset(replica.log.start()));
-        Some(HeldFetch { follower: ALL[at], epoch, last, from, start, broker: *broker })
+        Some(HeldFetch { follower: ALL[at], epoch, last, from, durable, start, broker: *broker })
     }
 
     /// Handles a fetch on the leader. Returns the response and the records.
@@ -316,8 +319,13 @@ impl Cluster {
             _ => FetchOutcome::OutOfRange,
         };
         if let FetchOutcome::Records { .. } = found {
-            let fetched =
-                Fetched { from: fetch.from, start: fetch.start, broker: Some(fetch.broker), eligible };
+            let fetched = Fetched {
+                from: fetch.from,
+                durable: fetch.durable,
+                start: fetch.start,
+                broker: Some(fetch.broker),
+                eligible,
+            };
             self.lead(leader, Input::Fetched(fetch.follower, fetched))?;
         }
         let Some((_, Role::Leader(leading))) = &self.replicas[leader].up else {

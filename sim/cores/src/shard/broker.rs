@@ -275,6 +275,7 @@ impl Broker {
             has_request_quota: false,
             deadline,
             applied,
+            memory: None,
             done,
         }));
         true
@@ -291,7 +292,14 @@ impl Broker {
         let Some((start, end)) = self.offsets(at).filter(|_| self.setup.has_follower) else { return false };
         let (from, replica) = (
             end.plus(-back).max(start),
-            Some(ReplicaFetch { id: OTHER, broker: None, start, throttled: false }),
+            Some(ReplicaFetch {
+                id: OTHER,
+                broker: None,
+                start,
+                durable: None,
+                is_report: false,
+                throttled: false,
+            }),
         );
         let is_served = self
             .fetch(FetchPart { replica, ..FetchPart::local(key(at), from, 0, ServingReplicas::Leader) })
@@ -449,14 +457,14 @@ impl Broker {
 }
 
 impl Partition {
-    /// A follower's position acknowledges the records below it.
+    /// A follower's position acknowledges the records below its durable offset.
     fn fetches_from(&mut self, position: Option<FetchPosition>) -> Checked {
         let Some(position) = position.filter(|it| it.epoch == self.epoch && !self.is_stale) else {
             return Ok(());
         };
         self.position = Some(position);
         self.diverges_at.take_if(|to| position.from <= *to && self.applying.is_none());
-        for offset in (self.replicated_from.unwrap_or(position.from).0..position.from.0).map(Offset) {
+        for offset in (self.replicated_from.unwrap_or(position.from).0..position.durable.0).map(Offset) {
             if self.diverges_at.is_none_or(|to| offset < to) {
                 self.expected.acknowledge(offset, leaders_record(self.epoch, offset))?;
             }

@@ -10,6 +10,7 @@ pub(super) const RUNTIME_METHODS: &[&str] = &[
     "Disk::write_many",
     "Runtime::compute",
     "Runtime::disk_metrics",
+    "Runtime::inline",
     "Runtime::latencies",
     "Runtime::loggers",
     "Runtime::open_store_dir",

@@ -263,10 +263,17 @@ impl File for SimFile {
         started.expect("only the next fsync reports a failed writeback");
     }
 
+    /// As with `RWF_DSYNC`, it does not wait for a write that overlaps it.
     async fn write_durably(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
         let (began, bytes) = (self.disk.now(), parts.iter().map(|part| part.len() as u64).sum());
         self.write_at(offset, parts).await?;
-        self.sync().await.map_err(::runtime::failed_sync)?;
+        let sync = DiskRequest::Sync { files: vec![self.file.clone()], below: Vec::new() };
+        self.execute(sync).await.map_err(::runtime::failed_sync)?;
+        let range = offset..offset + bytes;
+        if self.disk.process.shared.lock().disk_mut(self.disk.id).tree.file(self.file.inode).has_lost(range) {
+            let (path, detail) = (self.file.path.to_path_buf(), "an overlapping fsync has failed".to_owned());
+            return Err(DiskError { kind: DiskErrorKind::Io, op: "sync", path, detail });
+        }
         self.disk.pacing.journal_written(bytes, self.disk.now().since(began));
         Ok(())
     }

@@ -123,6 +123,14 @@ impl FileNode {
         self.dirty_bytes = 0;
     }
 
+    /// Whether a failed fsync has covered a write to `range` that nothing has replaced since.
+    pub(super) fn has_lost(&self, range: Range<u64>) -> bool {
+        self.dirty.iter().filter(|dirty| dirty.sync_failed).any(|dirty| match dirty.change {
+            Change::Write { offset, .. } => offset < range.end && range.start < offset + dirty.change.bytes(),
+            Change::SetLen { .. } => false,
+        })
+    }
+
     /// Drops some of the failed writes from the page cache, so that reads return what the device has. Leaves
     /// a file with pending changes alone.
     pub(super) fn evict_failed_writes(&mut self, rng: &mut Stream) {

@@ -1,7 +1,7 @@
 //! Writes the everyday rows to the page of results, and derives the README's table from that page.
 
 use super::record::Record;
-use super::rows::{Load, ROWS, Row};
+use super::rows::{ROWS, Row};
 use super::table;
 use crate::report::{self, Line};
 use crate::workloads::System;
@@ -19,7 +19,11 @@ struct Section {
 const SECTIONS: [Section; 4] = [
     Section { name: "volume", disk: "volume", has: |row| row.nodes == 1 },
     Section { name: "three-volumes", disk: "volume", has: |row| row.nodes == 3 },
-    Section { name: "fast-volume", disk: "fast-volume", has: |row| row.load == Load::Sustained },
+    Section {
+        name: "fast-volume",
+        disk: "fast-volume",
+        has: |row| ["sustained-3", "sustained-100"].contains(&row.name),
+    },
     Section { name: "local", disk: "local", has: |row| HEADLINES.iter().any(|it| it.0 == row.name) },
 ];
 

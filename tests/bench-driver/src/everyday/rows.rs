@@ -37,12 +37,18 @@ pub(crate) struct Row {
     /// The partitions of the measured producer's topic.
     pub(crate) partitions: u64,
     pub(crate) library: Library,
+    /// The producers, each with one connection.
+    pub(super) producers: u64,
+    /// Their `batch.size`, unless it is the default.
+    pub(super) batch_bytes: Option<u64>,
+    /// Whether retention deletes segments during a sustained load.
+    pub(super) has_retention: bool,
     /// The default duration of a run, or of the work in `beside-rolls` and `beside-bulk`.
     pub(super) seconds: u64,
 }
 
 /// The first words of the names. Each selects its rows on the command line.
-pub(crate) const PREFIXES: [&str; 4] = ["serial", "sustained", BESIDE, "ack"];
+pub(crate) const PREFIXES: [&str; 5] = ["serial", "sustained", "raw", BESIDE, "ack"];
 pub(crate) const BESIDE: &str = "beside";
 
 impl Row {
@@ -56,7 +62,16 @@ impl Row {
 
     /// The row with another client, if that client has the row's load.
     pub(crate) fn with_client(self, library: Library) -> Row {
-        if matches!(self.load, Load::Sends | Load::Transactions) { self } else { Row { library, ..self } }
+        match self.load {
+            Load::Sustained => Row { library, ..self },
+            Load::Latency { .. } | Load::Beside(_) if library != Library::Raw => Row { library, ..self },
+            _ => self,
+        }
+    }
+
+    /// The row's client, unless that cannot send at a fixed rate.
+    pub(super) fn stock_library(&self) -> Library {
+        if self.library == Library::Raw { Library::Librdkafka } else { self.library }
     }
 
     pub(crate) fn with_partitions(self, partitions: u64) -> Row {
@@ -70,11 +85,26 @@ impl Row {
 }
 
 const fn row(name: &'static str, load: Load, seconds: u64) -> Row {
-    Row { name, load, nodes: 1, partitions: 3, library: Library::Librdkafka, seconds }
+    let (library, batch_bytes) = (Library::Librdkafka, None);
+    Row {
+        name,
+        load,
+        nodes: 1,
+        partitions: 3,
+        library,
+        producers: 1,
+        batch_bytes,
+        has_retention: false,
+        seconds,
+    }
 }
 
 const fn sustained(name: &'static str, partitions: u64) -> Row {
     Row { partitions, library: Library::Java, ..row(name, Load::Sustained, 8) }
+}
+
+const fn raw(name: &'static str, producers: u64, batch_bytes: u64) -> Row {
+    Row { library: Library::Raw, producers, batch_bytes: Some(batch_bytes), ..row(name, Load::Sustained, 3) }
 }
 
 const fn beside(name: &'static str, work: Work) -> Row {
@@ -85,12 +115,19 @@ const fn ack(name: &'static str, rate: u64, partitions: u64, nodes: usize) -> Ro
     Row { partitions, nodes, ..row(name, Load::Latency { rate }, 4) }
 }
 
+/// The first load of a new Kafka cluster.
+pub(super) const WARM_UP: Row = ack("warm-up", 5000, 3, 1);
+
 /// All rows, in measurement and report order. A cluster keeps its large topic, so those rows come last.
 pub(crate) const ROWS: &[Row] = &[
     row("serial-sends", Load::Sends, 3),
     row("serial-transactions", Load::Transactions, 3),
     sustained("sustained-3", 3),
     sustained("sustained-100", 100),
+    Row { batch_bytes: Some(256 << 10), ..sustained("sustained-3-256k", 3) },
+    Row { has_retention: true, ..sustained("sustained-3-retention", 3) },
+    raw("raw-16k", 1, 16 << 10),
+    raw("raw-1000-connections", 1000, 1024),
     beside("beside-rolls", Work::Rolls),
     beside("beside-compaction", Work::Compaction),
     beside("beside-catch-up", Work::CatchUp),

@@ -11,6 +11,7 @@ use crate::options::Options;
 use crate::rows::Mode;
 use crate::run::generate;
 use crate::sample::Sample;
+use crate::usage::{self, SECONDS_PER_TICK, Usage};
 use crate::workloads::{JAVA, Traffic};
 use crate::{Outcome, Programs, device, segments};
 use serde_json::json;
@@ -23,6 +24,12 @@ const MEGABYTES: &str = "MB/s";
 const P50: &str = "p50, ms";
 const P99: &str = "p99, ms";
 
+// The keys of the brokers' costs in a result.
+const CPU: &str = "broker_cpu";
+const WAKE_UPS: &str = "wake_ups";
+
+/// The configs with which retention keeps about two segments of each partition.
+const RETENTION: &str = "segment.bytes=33554432,retention.bytes=33554432";
 /// The records per second of the producer beside background work.
 const BESIDE_RATE: u64 = 1000;
 /// The shortest measurement beside background work, which leaves ten records above the p99.
@@ -82,6 +89,7 @@ impl Run<'_> {
         let mut figures = vec![(PER_SECOND, rate)];
         figures.extend(durable_writes.map(|all| ("% of the device's durable writes", 100.0 * rate / all)));
         figures.extend(result.number("writes").map(|writes| ("device writes for each", writes / count)));
+        figures.extend(request_costs(&result));
         with_cpu_shares(figures, &result)
     }
 
@@ -95,6 +103,8 @@ impl Run<'_> {
         let seconds = result.required("seconds")?;
         let mut figures = vec![(P50, result.required("p50_ms")?), (P99, result.required("p99_ms")?)];
         figures.extend(result.number("writes").map(|writes| ("device writes/s", writes / seconds)));
+        figures
+            .push(("broker CPU per record, µs", 1e6 * result.required(CPU)? / result.required("messages")?));
         with_cpu_shares(figures, &result)
     }
 
@@ -125,6 +135,13 @@ impl Run<'_> {
         let (subject, programs, partitions) = (&*self.subject, self.programs, self.row.partitions);
         subject.delete_temporary_topic(programs)?;
         subject.cluster.create_indexed(TEMPORARY, partitions, programs)?;
+        if self.row.has_retention {
+            subject.cluster.generate(
+                "configure",
+                &[("topic", TEMPORARY), ("config", RETENTION)],
+                programs,
+            )?;
+        }
         self.wait_for_disk()?;
         let mut task = self.task(TEMPORARY, 0);
         task.traffic = Traffic { linger_ms: None, ramp_seconds: 0, ..task.traffic };
@@ -153,6 +170,8 @@ impl Run<'_> {
             figures.push(("device bytes per byte", (after.written - before.written) as f64 / bytes));
         }
         figures.extend(result.number("writes").map(|writes| ("device writes/s", writes / seconds)));
+        figures.push(("broker CPU, s/GB", result.required(CPU)? / (bytes / 1e9)));
+        figures.extend(request_costs(&result));
         with_cpu_shares(figures, &result)
     }
 
@@ -162,7 +181,8 @@ impl Run<'_> {
 
     /// The row's producer with `linger.ms=0`.
     fn task<'a>(&self, topic: &'a str, rate: u64) -> Task<'a> {
-        let traffic = Traffic { library: self.row.library, linger_ms: Some(0), ..JAVA };
+        let Row { library, producers, batch_bytes, .. } = self.row;
+        let traffic = Traffic { library, producers, batch_bytes, linger_ms: Some(0), ..JAVA };
         Task { traffic, topic, partitions: self.row.partitions, rate, seconds: self.seconds() }
     }
 
@@ -188,24 +208,39 @@ fn observe(
     Ok(result)
 }
 
-/// Runs `work` when the client begins to measure. Returns the idle and steal time, and the writes of the
-/// first node's device, up to the end of the client's measurement.
+/// Runs `work` when the client begins to measure. Returns the idle and steal time, the brokers' CPU time and
+/// wake-ups, and the writes of the first node's device, up to the end of the client's measurement.
 fn counters(
     client: &mut Process,
     subject: &Subject,
     work: impl FnOnce() -> Outcome,
 ) -> Result<Sample, String> {
     let read = || (idle_ticks(), busy_ticks(), device::transferred(&subject.dirs[0]), steal_ticks());
+    let pids = subject.cluster.pids();
+    let costs =
+        || Ok::<_, String>((Usage::of(&pids)?.ticks, pids.iter().copied().map(usage::wake_ups).sum::<u64>()));
     client.wait_for("begin")?;
-    let before = read();
+    let (before, cost_before) = (read(), costs()?);
     work()?;
     client.wait_for("end")?;
-    let after = read();
+    let (after, cost) = (read(), costs()?);
+    let cpu = (cost.0 - cost_before.0) as f64 * SECONDS_PER_TICK;
+    let wake_ups = cost.1.saturating_sub(cost_before.1);
     let (idle, busy) = (after.0.saturating_sub(before.0), after.1 - before.1);
     let writes = before.2.zip(after.2).map(|(before, after)| after.writes - before.writes);
     let steal = after.3.saturating_sub(before.3);
     let percent = |ticks| 100.0 * ticks as f64 / (idle + busy + steal).max(1) as f64;
-    Ok(Sample(json!({ IDLE: percent(idle), STEAL: percent(steal), "writes": writes })))
+    Ok(Sample(
+        json!({ IDLE: percent(idle), STEAL: percent(steal), "writes": writes, CPU: cpu, WAKE_UPS: wake_ups }),
+    ))
+}
+
+/// What a request costs the brokers, if the client counts its requests.
+fn request_costs(result: &Sample) -> impl Iterator<Item = (&'static str, f64)> {
+    let costs = [("broker CPU per request, µs", CPU, 1e6), ("wake-ups per request", WAKE_UPS, 1.0)];
+    costs.into_iter().filter_map(|(label, key, unit)| {
+        Some((label, unit * result.number(key)? / result.number("requests")?))
+    })
 }
 
 fn with_cpu_shares(mut figures: Vec<(&'static str, f64)>, result: &Sample) -> Result<Figures, String> {

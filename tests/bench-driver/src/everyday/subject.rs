@@ -10,11 +10,12 @@ use std::path::PathBuf;
 pub(super) const TEMPORARY: &str = "temporary";
 
 /// The settings that differ from the defaults, for all systems. None affects the path of a record.
-const SETTINGS: [&str; 7] = [
+const SETTINGS: [&str; 8] = [
     // A deletion or a compaction starts soon after its request.
     "log.segment.delete.delay.ms=100",
     "log.initial.task.delay.ms=0",
     "log.cleaner.backoff.ms=100",
+    "log.retention.check.interval.ms=2000",
     // A broker that was suspended stays unfenced and in its ISRs.
     "broker.session.timeout.ms=3600000",
     "replica.lag.time.max.ms=3600000",

@@ -7,9 +7,13 @@ use crate::sample::Spread;
 use crate::summary;
 use crate::workloads::System;
 
-/// The systems by whose medians the table divides Tidemark's, with the headings.
-const RATIOS: [(System, &str); 2] =
-    [(System::Kafka, "Tidemark over Kafka"), (System::Baseline, "Tidemark over baseline")];
+/// The systems whose medians the table divides, with the headings.
+const RATIOS: [(System, System, &str); 4] = [
+    (System::Tidemark, System::Kafka, "Tidemark over Kafka"),
+    (System::Tidemark, System::KafkaFsync, "both with fsync"),
+    (System::NoFsync, System::Kafka, "both without"),
+    (System::Tidemark, System::Baseline, "Tidemark over baseline"),
+];
 /// A note reports a run with more steal time than this.
 const STEAL_PERCENT_MAX: f64 = 2.0;
 
@@ -17,9 +21,9 @@ const STEAL_PERCENT_MAX: f64 = 2.0;
 pub(super) fn markdown(records: &[Record]) -> String {
     let has_runs = |system: &System| records.iter().any(|record| record.runs_of(*system).next().is_some());
     let systems = Vec::from_iter(System::ALL.into_iter().filter(has_runs));
-    let ratios = RATIOS.iter().filter(|(other, _)| has_runs(other) && has_runs(&System::Tidemark));
+    let ratios = RATIOS.iter().filter(|(ours, other, _)| has_runs(ours) && has_runs(other));
     let head = ["row", "figure", "device"].into_iter().chain(systems.iter().map(|system| system.label()));
-    let mut table = vec![Line::from_iter(head.chain(ratios.clone().map(|it| it.1)).map(str::to_string))];
+    let mut table = vec![Line::from_iter(head.chain(ratios.clone().map(|it| it.2)).map(str::to_string))];
     for record in records {
         let Some((_, Figures(first))) = record.runs.first() else { continue };
         let mut name = match record.current().load {
@@ -28,10 +32,11 @@ pub(super) fn markdown(records: &[Record]) -> String {
         };
         for &(label, _) in first.iter().filter(|(label, _)| ![IDLE, STEAL].contains(label)) {
             let of = |system| spread(record.runs_of(system), label);
-            let ratio = |other| Some(of(System::Tidemark)?.median / of(other)?.median);
+            let ratio = |ours, other| Some(of(ours)?.median / of(other)?.median);
             let spreads = systems.iter().map(|system| of(*system));
             let spreads = [spread(record.limits.iter(), label)].into_iter().chain(spreads);
-            let ratios = ratios.clone().map(|(other, _)| ratio(*other).filter(|ratio| ratio.is_finite()));
+            let ratios =
+                ratios.clone().map(|(ours, other, _)| ratio(*ours, *other).filter(|ratio| ratio.is_finite()));
             let cells =
                 spreads.map(|it| it.map(report::spread)).chain(ratios.map(|it| it.map(report::number)));
             let mut line = vec![std::mem::take(&mut name), label.to_string()];

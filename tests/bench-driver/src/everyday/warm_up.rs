@@ -3,7 +3,7 @@
 //! The records per CPU second cannot show that: at a fixed rate they are level while the cores are saturated.
 
 use super::record::Figures;
-use super::rows::{Load, Row};
+use super::rows::{Load, Row, WARM_UP};
 use super::run::Run;
 use super::subject::Subject;
 use crate::usage::{self, SECONDS_PER_TICK};
@@ -20,10 +20,10 @@ const TIMEOUT: Duration = Duration::from_secs(50);
 /// Warms up the JVMs of a run. Returns false after a timeout.
 pub(super) fn before(run: &mut Run) -> Result<bool, String> {
     let mut run = Run { subject: run.subject, clients: run.clients, is_warm_up: true, ..*run };
-    if run.subject.system == System::Kafka {
+    if run.subject.system.is_kafka() {
         let (row, mut is_warm) = (run.row, true);
         if std::mem::take(&mut run.subject.is_new) {
-            run.row = Row { load: Load::Latency { rate: 5000 }, partitions: 3, ..row };
+            run.row = Row { nodes: row.nodes, library: row.stock_library(), ..WARM_UP };
             is_warm = repeat(&mut run, TIMEOUT * row.nodes as u32)?;
             run.row = row;
         }

@@ -13,6 +13,8 @@ const BLOCK: usize = 4096;
 const FRAME_MAGIC: &[u8] = b"TMJ";
 /// The position of a frame's first entry.
 const FIRST_ENTRY: usize = 12;
+const ENTRY_BYTES: usize = 32;
+const BATCH_HEADER_BYTES: usize = 61;
 
 /// The part of a journal frame that gets a changed bit.
 #[derive(Clone, Copy)]
@@ -66,11 +68,13 @@ pub(super) fn corrupt_journal(dir: &Path, part: FramePart) -> Outcome {
 fn position_in_middle_frame(journal: &[u8], part: FramePart) -> Option<usize> {
     let starts = (0..journal.len()).step_by(BLOCK).filter(|at| journal[*at..].starts_with(FRAME_MAGIC));
     let starts: Vec<usize> = starts.collect();
-    let [start, end, ..] = starts[starts.len() / 2..] else { return None };
+    let [start, _, ..] = starts[starts.len() / 2..] else { return None };
     match part {
         FramePart::Entry => Some(start + FIRST_ENTRY),
-        // The load generator's values consist of this letter.
-        FramePart::Record => Some(start + journal[start..end].windows(16).position(|run| run == [b'x'; 16])?),
+        FramePart::Record => {
+            let entries = u32::from_be_bytes(*journal[start + FIRST_ENTRY - 4..].first_chunk()?) as usize;
+            Some(start + FIRST_ENTRY + entries * ENTRY_BYTES + BATCH_HEADER_BYTES)
+        }
     }
 }
 

@@ -35,6 +35,7 @@ mod response;
 mod schema_scan;
 mod schemas;
 mod transactional;
+mod unapplied;
 mod unknown_topics;
 mod validation;
 
@@ -58,6 +59,7 @@ use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use response::{acknowledged, count_requests, respond};
 use runtime::Acks;
 use std::sync::Arc;
+use unapplied::Unapplied;
 use unknown_topics::UnknownTopics;
 use validation::{RulesCache, Validator};
 
@@ -66,6 +68,8 @@ use validation::{RulesCache, Validator};
 pub struct ProduceState {
     rules: RulesCache,
     unknown_topics: UnknownTopics,
+    /// Any other kind of request waits for these.
+    pub(crate) unapplied: Unapplied,
     /// The connection's recent acks=0 writes.
     pub(crate) own_writes: OwnWrites,
 }
@@ -109,7 +113,8 @@ pub(in crate::handlers) async fn apply(
     let acks = admission.acks.unwrap_or(Acks::Leader);
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let appending = meter.as_mut().map(|meter| &mut meter.appending);
-    let mut appends = Appends::new(context, acks, request_ctx.arrived + timeout, appending);
+    let mut appends =
+        Appends::new(context, acks, request_ctx.arrived + timeout, appending, &mut state.unapplied);
     let mut validator =
         Validator::new(context, &image, &access, &mut state.rules, memory, request_ctx.frame_len);
     state.unknown_topics.expire(request_ctx.arrived);
@@ -118,7 +123,7 @@ pub(in crate::handlers) async fn apply(
         topic_responses
             .push(appends.add_topic(at, topic, &admission, &mut validator, &mut state.unknown_topics).await);
     }
-    appends.flush().await;
+    appends.finish(request_ctx.frame_len, memory).await;
 
     let results = appends.results();
     if acks == Acks::None {

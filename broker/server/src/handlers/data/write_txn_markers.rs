@@ -157,7 +157,8 @@ async fn start(
     let mut from_shards = Vec::new();
     for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
         let ((applied, _), (done, results)) = (oneshot::channel(), oneshot::channel());
-        let produce = Produce { parts, acks: Acks::All, has_request_quota: false, deadline, applied, done };
+        let (acks, has_request_quota, memory) = (Acks::All, false, None);
+        let produce = Produce { parts, acks, has_request_quota, deadline, applied, memory, done };
         context.shards.send(shard, Message::Produce(produce)).await;
         from_shards.push(results);
     }

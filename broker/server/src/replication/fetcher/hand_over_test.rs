@@ -11,7 +11,13 @@ fn key(index: i32) -> PartitionKey {
 }
 
 fn at(from: i64) -> FetchPosition {
-    FetchPosition { epoch: LeaderEpoch(1), from: Offset(from), last: LeaderEpoch(1), start: Offset(0) }
+    FetchPosition {
+        epoch: LeaderEpoch(1),
+        from: Offset(from),
+        durable: Offset(from),
+        last: LeaderEpoch(1),
+        start: Offset(0),
+    }
 }
 
 fn poll<T>(future: impl Future<Output = T>) -> Poll<T> {

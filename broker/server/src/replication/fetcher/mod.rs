@@ -35,6 +35,7 @@ use shard::outbox::AssignmentReceiver;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use storage::disk_space::DiskSpaceMonitor;
+use storage::journal::Journal;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc};
 
@@ -53,6 +54,8 @@ pub struct Cluster {
     pub request_settings: Arc<Snapshot<RequestSettings>>,
     /// The space of the log directory that the task serves.
     pub space: DiskSpaceMonitor,
+    /// The journal of that directory.
+    pub journal: Journal,
     /// The id of that directory.
     pub directory: Option<DirectoryId>,
     /// The object store, if the broker has one.
@@ -103,7 +106,7 @@ pub fn start<R: Runtime>(
         routes,
         is_offline: false,
     };
-    rt.spawn_detached("fetchers", manager.run(receiver, image_changed));
+    rt.spawn_detached("fetchers", rt.inline(manager.run(receiver, image_changed)));
 }
 
 impl<R: Runtime> FetcherManager<R> {
@@ -165,7 +168,7 @@ impl<R: Runtime> FetcherManager<R> {
                 lost,
                 quotas,
             );
-            self.rt.spawn_detached("fetcher", fetcher.run(updates));
+            self.rt.spawn_detached("fetcher", self.rt.inline(fetcher.run(updates)));
             sender
         });
         // A fetcher ends only when its sender is dropped.

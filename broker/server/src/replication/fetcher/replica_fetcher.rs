@@ -6,7 +6,9 @@
 //! begins a session does not wait.
 //!
 //! Small batches share one fsync of the journal, which ends soon. The next fetch waits for it, so that one
-//! request reports all of them. Large batches are fsynced while the other partitions are fetched.
+//! request reports all of them. If the disk is slow and the leader reads durable offsets, the next fetch
+//! waits only for the append, and a further one reports the fsync. Large batches are fsynced while the other
+//! partitions are fetched.
 //!
 //! A Kafka leader handles a connection's requests one at a time, so a second fetch would wait behind the
 //! first. It gets one fetch at a time, and none that it may delay while a local fsync is running. The fetcher
@@ -25,6 +27,7 @@ use crate::replication::suspect_leaders::ContactLostAt;
 use client::CallError;
 use kraft::capabilities::Capability;
 use kraft::node_client::{NodeClient, NodeClientError};
+use model::limits::limits;
 use model::time::Duration;
 use model::{
     BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId,
@@ -107,6 +110,8 @@ pub(super) struct ReplicaFetcher<R: Runtime> {
     backoff_until: Instant,
     /// When the last response was handed to the shards.
     handed_over: Instant,
+    /// The earliest time for a fetch that reports no fsync. The journal would not write its records sooner.
+    fetches_ahead_at: Instant,
     throttling: FollowerThrottle,
     copy_space: CopySpace,
 }
@@ -135,6 +140,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             is_idle: false,
             backoff_until: Instant::default(),
             handed_over: Instant::default(),
+            fetches_ahead_at: Instant::default(),
             throttling: FollowerThrottle::new(quotas),
         }
     }
@@ -254,6 +260,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
         let session = &self.session_state;
         match session.is_awaiting() || (self.is_sequential() && session.is_processing()) {
             true => self.backoff_until.max(self.handed_over + FSYNC_WAIT_MAX),
+            false if session.is_only_ahead() => self.backoff_until.max(self.fetches_ahead_at),
             false => self.backoff_until,
         }
     }
@@ -275,7 +282,10 @@ impl<R: Runtime> ReplicaFetcher<R> {
         if let Err(failure) = link.ready(link.deadline(CONNECT_TIMEOUT)).await {
             return self.failed(&format!("{failure:?}"));
         }
-        let sent_at = self.rt.now();
+        let (sent_at, latency) = (self.rt.now(), self.cluster.journal.status().latency);
+        let is_slow = latency >= Duration::from_micros(limits().early_fetch_micros);
+        self.session_state.set_fetches_early(is_slow && link.has(Capability::DurableOffsets));
+        self.fetches_ahead_at = sent_at + (latency / 2).min(FSYNC_WAIT_MAX);
         self.copy_space.delay_paused(&self.cluster, &mut self.session_state, sent_at);
         self.throttling.delay_throttled(&self.cluster, &mut self.session_state, self.rt.now()).await;
         let Some(fetch) = self.session_state.next_fetch() else { return };
@@ -295,6 +305,11 @@ impl<R: Runtime> ReplicaFetcher<R> {
             let brokers = self.cluster.image.load().brokers().filter(|broker| !broker.fenced).count();
             wait = idle_fetch_wait(&self.cluster.settings.replication, brokers);
         }
+        let is_early = fetch.assigned.iter().any(|(_, position)| position.is_early());
+        assert!(
+            !is_early || link.has(Capability::DurableOffsets),
+            "the leader would take the records as durable"
+        );
         let request = request(&self.cluster, fetch, wait);
         match link.send(FETCH, |_| Some(request)).await {
             Ok((_, pending)) => {
@@ -479,6 +494,7 @@ fn request(cluster: &Cluster, fetch: SessionRequest, wait: Duration) -> FetchReq
             partition: key.index.0,
             current_leader_epoch: position.epoch.0,
             fetch_offset: position.from.0,
+            durable_offset: if position.is_early() { position.durable.0 } else { -1 },
             last_fetched_epoch: position.last.0,
             log_start_offset: if is_offline { -1 } else { position.start.0 },
             partition_max_bytes: settings.fetch_bytes_max as i32,

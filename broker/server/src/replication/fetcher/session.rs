@@ -9,9 +9,10 @@
 //! ```
 //!
 //! A partition leaves the session while its shard processes a response, or the leader would send the same
-//! data again. The type is pure: the caller reports requests and responses.
+//! data again. An early position counts as processing too, unless it may be sent. The type is pure: the
+//! caller reports requests and responses.
 
-use model::{Instant, PartitionKey};
+use model::{Instant, Offset, PartitionKey};
 use shard::messages::replica::FetchPosition;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,6 +38,17 @@ struct Processing {
     number: u64,
     /// Whether the next request waits for the new position.
     is_awaited: bool,
+    /// The durable offset of its last position, if it had one.
+    durable: Option<Offset>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum News {
+    #[default]
+    None,
+    /// Only early positions have advanced, so no commit waits for the next request.
+    Appended,
+    Other,
 }
 
 /// Fetch session state for one leader.
@@ -57,7 +69,7 @@ pub struct FollowerSession {
     delayed: BTreeMap<PartitionKey, (Instant, FetchPosition)>,
     /// Position and count of a partition's failed fetches and appends. Each failure doubles the backoff.
     failures: BTreeMap<PartitionKey, (FetchPosition, u32)>,
-    /// Positions in the leader's session, with the number of the request that sent each. `None` if the
+    /// Positions in the leader's session, with the first request that fetched the same records. `None` if the
     /// partition has been unassigned since. It may then have missed the leader's high watermark and log start
     /// offset, which the leader sends again only if a request lists the partition.
     session: BTreeMap<PartitionKey, Option<(FetchPosition, u64)>>,
@@ -67,6 +79,10 @@ pub struct FollowerSession {
     number: u64,
     /// Whether the leader has created no session for the last full fetch.
     is_refused: bool,
+    /// Whether early positions are fetched. Invariant: otherwise `assigned` has none.
+    fetches_early: bool,
+    /// What has happened to the positions since the last request.
+    news: News,
 }
 
 impl FollowerSession {
@@ -77,6 +93,15 @@ impl FollowerSession {
             self.failures.remove(&key);
         }
         self.set(key, Some(position));
+    }
+
+    /// Sets whether early positions are fetched. Otherwise their partitions wait for the fsync.
+    pub fn set_fetches_early(&mut self, fetches_early: bool) {
+        if std::mem::replace(&mut self.fetches_early, fetches_early) && !fetches_early {
+            for (key, position) in Vec::from_iter(self.assigned().filter(|(_, it)| it.is_early())) {
+                self.set(key, Some(position));
+            }
+        }
     }
 
     /// Stops fetching a partition until it is assigned again.
@@ -131,12 +156,11 @@ impl FollowerSession {
         self.assigned.is_empty() && self.delayed.is_empty()
     }
 
-    /// The partition's position as of request `number`, if that is still its current position.
+    /// The partition's current position, if request `number` has fetched the same records.
     pub fn requested_position(&self, key: PartitionKey, number: u64) -> Option<FetchPosition> {
         assert!(number <= self.number, "a response to request {number}, which was not sent");
         let (position, since) = self.session.get(&key)?.as_ref()?;
-        let current = *since <= number && self.assigned.get(&key) == Some(position);
-        current.then_some(*position)
+        self.position(key).filter(|current| *since <= number && current.fetches_same(position))
     }
 
     /// Whether a session exists and there are positions to send, which justifies a second fetch in flight.
@@ -164,7 +188,7 @@ impl FollowerSession {
             // These are slow, so they must not delay every further request.
             self.processing.values_mut().for_each(|processing| processing.is_awaited = false);
         }
-        self.number += 1;
+        (self.number, self.news) = (self.number + 1, News::None);
         let number = self.number;
         if self.id == 0 {
             self.clear_session();
@@ -172,7 +196,9 @@ impl FollowerSession {
         let (mut assigned, mut forgotten) = (Vec::new(), Vec::new());
         for key in std::mem::take(&mut self.changed) {
             if let Some(position) = self.changed_position(key) {
-                self.session.insert(key, Some((position, number)));
+                let same =
+                    self.session.get(&key).copied().flatten().filter(|it| it.0.fetches_same(&position));
+                self.session.insert(key, Some((position, same.map_or(number, |(_, since)| since))));
                 assigned.push((key, position));
             } else if !self.assigned.contains_key(&key) && self.session.remove(&key).is_some() {
                 forgotten.push(key);
@@ -202,8 +228,9 @@ impl FollowerSession {
 
     /// Records that a shard is processing the data that request `number` has fetched for the partition.
     pub fn processing(&mut self, key: PartitionKey, number: u64) {
+        let durable = self.position(key).map(|it| it.durable);
         self.set(key, None);
-        self.processing.insert(key, Processing { number, is_awaited: true });
+        self.processing.insert(key, Processing { number, is_awaited: true, durable });
         self.awaited += 1;
         assert!(self.awaited <= self.processing.len(), "a fetch waits for a partition that no shard has");
     }
@@ -225,6 +252,11 @@ impl FollowerSession {
         self.awaited > 0
     }
 
+    /// Whether the next request would only fetch ahead of the fsyncs, and report none.
+    pub fn is_only_ahead(&self) -> bool {
+        self.news == News::Appended
+    }
+
     /// Whether a shard is processing any partition, which it will soon assign again.
     pub fn is_processing(&self) -> bool {
         !self.processing.is_empty()
@@ -237,7 +269,15 @@ impl FollowerSession {
     }
 
     fn set(&mut self, key: PartitionKey, position: Option<FetchPosition>) {
-        self.awaited -= usize::from(self.processing.remove(&key).is_some_and(|it| it.is_awaited));
+        if !self.fetches_early && position.is_some_and(|it| it.is_early()) {
+            if !self.processing.contains_key(&key) {
+                self.set(key, None);
+                self.processing.insert(key, Processing { number: 0, is_awaited: false, durable: None });
+            }
+            return;
+        }
+        let processed = self.processing.remove(&key);
+        self.awaited -= usize::from(processed.as_ref().is_some_and(|it| it.is_awaited));
         let before = match position {
             Some(position) => self.assigned.insert(key, position),
             None => {
@@ -247,6 +287,11 @@ impl FollowerSession {
         };
         if position != before {
             self.changed.insert(key);
+        }
+        if let Some(position) = position.filter(|_| position != before) {
+            let durable = before.map(|it| it.durable).or(processed.and_then(|it| it.durable));
+            let is_append = position.is_early() && durable == Some(position.durable);
+            self.news = self.news.max(if is_append { News::Appended } else { News::Other });
         }
     }
 }

@@ -10,7 +10,13 @@ fn key(index: i32) -> PartitionKey {
 }
 
 fn at(from: i64) -> FetchPosition {
-    FetchPosition { epoch: LeaderEpoch(1), from: Offset(from), last: LeaderEpoch(0), start: Offset(0) }
+    FetchPosition {
+        epoch: LeaderEpoch(1),
+        from: Offset(from),
+        durable: Offset(from),
+        last: LeaderEpoch(0),
+        start: Offset(0),
+    }
 }
 
 fn next_request(state: &mut FollowerSession) -> (i32, i32, Vec<(i32, i64)>, Vec<i32>) {
@@ -189,4 +195,51 @@ fn only_a_fetch_that_will_bring_the_session_id_is_urgent() {
     // Otherwise the follower would poll a leader that has no session for it.
     state.begun(0);
     assert!(!state.lacks_id());
+}
+
+fn early(from: i64, durable: i64) -> FetchPosition {
+    FetchPosition { durable: Offset(durable), ..at(from) }
+}
+
+#[test]
+fn early_position_is_sent_only_while_the_leader_reads_durable_offsets() {
+    let mut state = begun();
+    state.assign(key(1), early(6, 5));
+    assert!(state.is_processing());
+    assert_eq!(next_request(&mut state), (9, 1, vec![], vec![1]));
+    state.set_fetches_early(true);
+    state.assign(key(1), early(8, 6));
+    assert_eq!(next_request(&mut state), (9, 2, vec![(1, 8)], vec![]));
+    state.delay(key(2), early(9, 7), Instant(1));
+    // The leader has restarted with another release.
+    state.lost();
+    state.set_fetches_early(false);
+    state.wake(Instant(1));
+    assert_eq!(state.next_fetch(), None);
+    state.assign(key(1), at(8));
+    assert_eq!(next_request(&mut state), (0, 0, vec![(1, 8)], vec![]));
+}
+
+#[test]
+fn report_of_an_fsync_is_an_update_that_keeps_the_response_to_the_fetch_before_it() {
+    let mut state = begun();
+    state.set_fetches_early(true);
+    state.assign(key(1), early(8, 5));
+    let number = state.next_fetch().unwrap().number;
+    state.assign(key(1), at(8));
+    assert!(state.has_updates());
+    assert_eq!(state.next_fetch().unwrap().assigned, [(key(1), at(8))]);
+    assert_eq!(state.requested_position(key(1), number), Some(at(8)));
+    assert_eq!(state.requested_position(key(1), number - 1), None);
+}
+
+#[test]
+fn request_is_only_ahead_until_it_has_an_fsync_to_report() {
+    let mut state = begun();
+    state.set_fetches_early(true);
+    state.processing(key(1), 1);
+    state.assign(key(1), early(8, 5));
+    assert!(state.is_only_ahead());
+    state.assign(key(1), early(8, 6));
+    assert!(!state.is_only_ahead());
 }

@@ -114,7 +114,9 @@ fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
     let (bytes, to) = match found.records {
         Records::Memory { bytes, to, .. } => (bytes, to),
         Records::File { ref records, to } => (records.range.remaining(), to),
-        Records::None if !part.replica.is_some_and(|replica| replica.throttled) => (0, part.from),
+        Records::None if !part.replica.is_some_and(|replica| replica.throttled || replica.is_report) => {
+            (0, part.from)
+        }
         Records::None
         | Records::Disk { .. }
         | Records::Remote { .. }

@@ -7,8 +7,8 @@
 //!   quota allows in its window.
 //! * A partition that has more records than fit counts towards `min_bytes` with its whole limit, as in Kafka.
 //! * The response is sent when there are `min_bytes`, when a known partition has an error, or after
-//!   `max_wait_ms`. Unknown partitions get an error but do not end the wait. A fetch does not wait at the end
-//!   of a sealed segment, because the next fetch can read on.
+//!   `max_wait_ms`. Unknown partitions get an error, but end only a follower's wait. A fetch does not wait at
+//!   the end of a sealed segment, because the next fetch can read on.
 //! * A delayed fetch holds no data, and queries the shards again when it is woken. It counts the bytes that
 //!   it has read from disk and continues after them, so it reads nothing more than twice: once to count it,
 //!   and once for the response. A follower's fetch that reads from disk is not delayed.

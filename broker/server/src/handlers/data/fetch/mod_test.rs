@@ -121,7 +121,14 @@ fn fetch_does_not_wait_at_end_of_sealed_segment() {
 /// A query after the counted records would make the leader assume that the follower has them.
 #[test]
 fn follower_fetch_completes_after_a_disk_read() {
-    let replica = ReplicaFetch { id: BrokerId(2), broker: None, start: Offset(0), throttled: false };
+    let replica = ReplicaFetch {
+        id: BrokerId(2),
+        broker: None,
+        start: Offset(0),
+        durable: None,
+        is_report: false,
+        throttled: false,
+    };
     let part = known(0).part.map(|part| FetchPart { replica: Some(replica), ..part });
     let follower = FetchSlot { part, ..known(0) };
     assert_eq!(completes(&[follower], vec![disk(Ok(10))], 100), (true, 10));

@@ -131,8 +131,7 @@ impl PendingFetch<'_> {
                 }
                 None => (Vec::new(), false),
             };
-            // An unknown partition cannot get records during the wait, and does not end it for the others.
-            may_wait &= has_idle || slots.iter().any(|slot| slot.part.is_ok());
+            may_wait &= self.may_wait_for_known(has_idle);
             let partial = counted.iter().any(|counted: &CountedRead| counted.to.is_some());
             let (mut found, allowance) =
                 self.sizing.query_and_lease(context, slots, &counted, watchers).await;
@@ -178,6 +177,13 @@ impl PendingFetch<'_> {
             }
             may_wait = (woken == Some(Wake::Retry) || context.now() >= until) && context.now() < deadline;
         }
+    }
+
+    /// An unknown partition cannot get records during the wait, and does not end it for a consumer's others.
+    /// A follower may have learned of a new topic first, and the first commit needs its next fetch.
+    fn may_wait_for_known(&self, has_idle: bool) -> bool {
+        let known = self.slots.iter().filter(|slot| slot.part.is_ok()).count();
+        (has_idle || known > 0) && (self.options.follower.is_none() || known == self.slots.len())
     }
 
     /// Adds slots for the requested partitions, and for those of the session that need a read.

@@ -20,7 +20,7 @@
 //!
 //! A follower that has received records lists or removes their partition in its next request. A request that
 //! does neither was sent before that response arrived. It skips the partition, instead of getting the same
-//! records again.
+//! records again. So does a request that only raises the durable offset, except that the leader records that.
 
 use model::time::Duration;
 use model::{Instant, Offset, Uuid};
@@ -37,6 +37,9 @@ pub const PARTITIONS_MAX: usize = 200_000;
 /// Maximum fetches per refresh period that read idle partitions. The others involve only the shards of the
 /// active partitions.
 const REFRESH_STEPS: u32 = 20;
+
+/// The `partition_max_bytes` with which a session marks a partition whose records are on their way.
+pub(super) const REPORT_ONLY: i32 = i32::MIN;
 
 /// The first epoch of a session. The epoch also wraps around to this value.
 const INITIAL_EPOCH: i32 = 1;
@@ -65,6 +68,8 @@ struct CachedPartition {
     is_watched: bool,
     /// The number of the fetch that skips it, although it is active. 0 for none.
     skipped_by: u64,
+    /// The same for the fetch that reads none of its records, and only reports its durable offset.
+    reported_by: u64,
 }
 
 /// The offsets that were last sent for a partition.
@@ -220,6 +225,10 @@ impl FetchSession {
         match self.ids.get(&key) {
             Some(id) => {
                 let cached = self.partitions.get_mut(id).expect("an indexed partition is in the session");
+                let durable_offset = cached.partition.durable_offset;
+                let is_report = durable_offset != partition.durable_offset
+                    && cached.partition == FetchPartition { durable_offset, ..partition };
+                cached.reported_by = if is_report { cached.skipped_by } else { 0 };
                 (cached.partition, cached.last_sent) = (partition, None);
                 cached.skipped_by = 0;
                 self.active.insert(cached.position, *id);
@@ -241,6 +250,7 @@ impl FetchSession {
                     subscription,
                     is_watched,
                     skipped_by: 0,
+                    reported_by: 0,
                 };
                 self.partitions.insert(id, cached);
             }
@@ -319,7 +329,11 @@ impl FetchSession {
             if !cached.is_watched {
                 self.unwatched.push(id);
             }
-            taken.push((cached.topic.clone(), cached.partition.clone()));
+            let mut partition = cached.partition.clone();
+            if cached.reported_by == self.fetch {
+                partition.partition_max_bytes = REPORT_ONLY;
+            }
+            taken.push((cached.topic.clone(), partition));
         }
         taken
     }

@@ -332,3 +332,26 @@ fn ended_session_returns_its_idle_partitions_too() {
     let ended = resolve_with(request(9, 1, &[]), session).without_session();
     assert_eq!(fetch_offsets(&ended), [("a", 0, 5), ("b", 1, 7)]);
 }
+
+#[test]
+fn report_of_an_fsync_that_crosses_a_response_gets_its_records_no_second_time() {
+    let listing = |epoch, fetch_offset, durable_offset| {
+        let mut request = FetchRequest { replica_id: 2, ..request(9, epoch, &[("a", 0, fetch_offset)]) };
+        request.topics[0].partitions[0].durable_offset = durable_offset;
+        request
+    };
+    // The fetch offset and the durable offset of the second request, and whether it is only a report.
+    for (from, durable, is_report) in [(5, 4, true), (5, -1, true), (5, 3, false), (6, 4, false)] {
+        let created = resolve(None, &mut listing(0, 5, 3), VERSION, 9).unwrap();
+        let mut session = created.session_action.into_session().unwrap();
+        assert!(session.record_response(&topic("a"), &data(0, 3, b"x"), false));
+        let second = resolve_with(listing(1, from, durable), session);
+        let [(_, partition)] = &second.partitions[..] else { panic!("{second:?}") };
+        assert_eq!(
+            (partition.durable_offset, partition.partition_max_bytes == REPORT_ONLY),
+            (durable, is_report)
+        );
+        let third = resolve_with(request(9, 2, &[]), continued(second));
+        assert_ne!(third.partitions[0].1.partition_max_bytes, REPORT_ONLY);
+    }
+}

@@ -1,6 +1,6 @@
 //! The partitions of one fetch: resolves and authorizes them, and queries their shards.
 
-use super::session::TopicName;
+use super::session::{REPORT_ONLY, TopicName};
 use crate::context::Context;
 use crate::handlers::common::{RequestContext, denial, find_topic};
 use crate::security::Access;
@@ -129,6 +129,8 @@ pub(super) fn add_slots(
                     id,
                     broker,
                     start: Offset(partition.log_start_offset),
+                    durable: (partition.durable_offset >= 0).then_some(Offset(partition.durable_offset)),
+                    is_report: partition.partition_max_bytes == REPORT_ONLY,
                     throttled: false,
                 }),
                 served_by,

@@ -2,15 +2,18 @@
 
 use super::admission::Admission;
 use super::schema_scan::SchemaFault;
+use super::unapplied::{Applied, Unapplied};
 use super::unknown_topics::{RequestedPartition, UnknownTopics};
 use super::validation::{Held, Validator};
 use crate::context::Context;
 use crate::handlers::common::find_topic;
+use crate::support::request_memory::Reservation;
 use model::time::Duration;
 use model::{Instant, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::produce::{TopicProduceData, TopicProduceResponse};
 use runtime::Acks;
+use shard::messages::produce::SharedReservation;
 use shard::messages::{
     AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced, TransactionCheck,
 };
@@ -36,6 +39,7 @@ pub(super) struct Appends<'a> {
     deadline: Instant,
     /// Where to add the time that shards spend on the request.
     appending: Option<&'a mut Duration>,
+    earlier: &'a mut Unapplied,
     slots: Vec<ProduceSlot>,
     by_shard: Vec<Vec<ProducePart>>,
     /// The results of the parts that were sent.
@@ -48,9 +52,20 @@ impl<'a> Appends<'a> {
         acks: Acks,
         deadline: Instant,
         appending: Option<&'a mut Duration>,
+        earlier: &'a mut Unapplied,
     ) -> Appends<'a> {
+        earlier.begin(context.shards.placement_version());
         let by_shard = (0..context.shards.count()).map(|_| Vec::new()).collect();
-        Appends { context, acks, deadline, appending, slots: Vec::new(), by_shard, results: Vec::new() }
+        Appends {
+            context,
+            acks,
+            deadline,
+            appending,
+            earlier,
+            slots: Vec::new(),
+            by_shard,
+            results: Vec::new(),
+        }
     }
 
     /// Validates and collects the batches of the request's topic at position `at`. Returns the topic's entry
@@ -79,7 +94,7 @@ impl<'a> Appends<'a> {
                     let mut part = admission.part(self.slots.len(), partition, batch);
                     let held = match part.transaction {
                         TransactionCheck::Failed(_) => Held::default(),
-                        _ => validator.validate(topic, &mut part).await,
+                        _ => validator.validate(topic, &mut part, self.earlier).await,
                     };
                     self.by_shard[self.context.shards.shard_of(partition)].push(part);
                     if held.iter().any(Option::is_some) {
@@ -99,8 +114,21 @@ impl<'a> Appends<'a> {
         TopicProduceResponse { name: topic.name, topic_id: topic.topic_id, ..TopicProduceResponse::default() }
     }
 
-    /// Sends the parts collected so far, and waits until each is appended or rejected.
-    pub(super) async fn flush(&mut self) {
+    /// Sends the remaining parts of a request of `bytes`. The shards get its `memory` if the connection need
+    /// not wait for them.
+    pub(super) async fn finish(&mut self, bytes: usize, memory: &mut Reservation) {
+        // A handover holds a request with acks=1 outside the queues, and a request quota needs the time.
+        if self.acks != Acks::All || self.appending.is_some() {
+            return self.flush().await;
+        }
+        let applied = self.send(Some(Arc::new(std::mem::take(memory)))).await;
+        self.earlier.add(applied, bytes).await;
+    }
+
+    async fn send(&mut self, memory: Option<SharedReservation>) -> Vec<Applied> {
+        if self.earlier.may_have_moved(&self.context.shards.placement_version()) {
+            self.earlier.wait().await;
+        }
         let mut applied = Vec::new();
         for (shard, parts) in self.by_shard.iter_mut().enumerate().filter(|(_, parts)| !parts.is_empty()) {
             let (applied_tx, applied_rx) = oneshot::channel();
@@ -108,12 +136,25 @@ impl<'a> Appends<'a> {
             let (parts, acks, deadline) = (std::mem::take(parts), self.acks, self.deadline);
             // An acks=0 request is not charged: its batches are appended together with other clients'.
             let has_request_quota = self.appending.is_some() && acks != Acks::None;
-            let produce = Produce { parts, acks, has_request_quota, deadline, applied: applied_tx, done };
+            let produce = Produce {
+                parts,
+                acks,
+                has_request_quota,
+                deadline,
+                applied: applied_tx,
+                memory: memory.clone(),
+                done,
+            };
             self.context.shards.send(shard, Message::Produce(produce)).await;
             applied.push(applied_rx);
             self.results.push(result);
         }
-        for applied in applied {
+        applied
+    }
+
+    /// Sends the parts collected so far, and waits until each is appended or rejected.
+    async fn flush(&mut self) {
+        for applied in self.send(None).await {
             // A shard that has stopped does not respond, and its slots keep their error.
             let took = applied.await.unwrap_or_default();
             if let Some(appending) = &mut self.appending {

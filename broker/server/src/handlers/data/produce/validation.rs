@@ -7,6 +7,7 @@
 use super::registry_topic;
 use super::schema_scan::{SchemaFault, SchemaScan};
 use super::schemas::{SchemaBatch, SchemaCheck};
+use super::unapplied::Unapplied;
 use crate::context::Context;
 use crate::security::Access;
 use crate::support::decompression::SizeClass;
@@ -36,6 +37,9 @@ const REQUEST_BYTES_MAX: usize = 2 << 30;
 const SLOW_FROM_BYTES: usize = 4 << 20;
 /// If that pool is full, the request's batches beyond this much get a retriable error.
 const FAST_BYTES_MAX: usize = 32 << 20;
+
+/// The assumed ratio of compression. Other tasks run before a batch that would take long to decompress.
+const USUAL_RATIO: usize = 4;
 
 /// Bytes to recompress between two yields: about a millisecond of gzip.
 const REWRITE_YIELD_BYTES: usize = 32 * 1024;
@@ -129,7 +133,12 @@ impl<'a> Validator<'a> {
     ///
     /// If the result holds anything, the caller must have the batch appended and drop the result before it
     /// validates another part.
-    pub(super) async fn validate(&mut self, topic: &Topic, part: &mut ProducePart) -> Held<'a> {
+    pub(super) async fn validate(
+        &mut self,
+        topic: &Topic,
+        part: &mut ProducePart,
+        earlier: &mut Unapplied,
+    ) -> Held<'a> {
         // The shard rejects a malformed header.
         let Ok(sent) = BatchHeader::parse(&part.batch).map(|header| header.compression()) else {
             return Held::default();
@@ -149,6 +158,8 @@ impl<'a> Validator<'a> {
         if sent == Compression::None && to == Compression::None && matches!(contents, Contents::Unchecked) {
             return Held::default();
         }
+        // This thread may have to run the shards that those requests have woken.
+        earlier.wait().await;
         let level = settings.compression_level(overrides, requested);
         let mut rules = self.rules(topic);
         (rules.batch.now, rules.batch.zstd) = (self.context.wall(), part.zstd);
@@ -214,7 +225,7 @@ impl<'a> Validator<'a> {
         if self.processed >= SLOW_FROM_BYTES && !self.move_to_slow() && self.processed >= FAST_BYTES_MAX {
             return Err(ErrorCode::RequestTimedOut.into());
         }
-        if self.processed - self.yielded_at >= YIELD_BYTES {
+        if self.processed - self.yielded_at + USUAL_RATIO * part.batch.len() > YIELD_BYTES {
             self.yielded_at = self.processed;
             yield_now().await;
         }
