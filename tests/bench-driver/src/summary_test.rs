@@ -8,8 +8,9 @@ use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-const SECTIONS: [&str; 12] = [
+const SECTIONS: [&str; 13] = [
     "volume",
+    "volume-more",
     "three-volumes",
     "fast-volume",
     "local",

@@ -16,15 +16,31 @@ struct Section {
     has: fn(&Row) -> bool,
 }
 
-const SECTIONS: [Section; 4] = [
-    Section { name: "volume", disk: "volume", has: |row| row.nodes == 1 },
+const SECTIONS: [Section; 5] = [
+    Section { name: "volume", disk: "volume", has: is_in_volume },
+    Section { name: "volume-more", disk: "volume", has: |row| row.nodes == 1 && !is_in_volume(row) },
     Section { name: "three-volumes", disk: "volume", has: |row| row.nodes == 3 },
     Section {
         name: "fast-volume",
         disk: "fast-volume",
         has: |row| ["sustained-3", "sustained-100"].contains(&row.name),
     },
-    Section { name: "local", disk: "local", has: |row| HEADLINES.iter().any(|it| it.0 == row.name) },
+    Section { name: "local", disk: "local", has: |row| is_headline(row) || row.name.starts_with("raw-") },
+];
+
+fn is_headline(row: &Row) -> bool {
+    HEADLINES.iter().any(|it| it.0 == row.name)
+}
+
+fn is_in_volume(row: &Row) -> bool {
+    is_headline(row) || ["sustained-3-256k", "ack-5k-3", "beside-creation"].contains(&row.name)
+}
+
+/// The README's comparisons, with their headings.
+const PAIRS: [(&str, System, System); 3] = [
+    ("both with fsync", System::Tidemark, System::KafkaFsync),
+    ("both without", System::NoFsync, System::Kafka),
+    ("defaults", System::Tidemark, System::Kafka),
 ];
 
 /// The sections that the README's table quotes.
@@ -55,17 +71,16 @@ pub(super) fn sections(root: &Path, disk: &str, setup: &str, mut records: Vec<Re
 }
 
 fn summary(results: &str) -> Result<String, String> {
-    let head = ["load", "figure", "volume: Tidemark", "volume: Kafka", "local: Tidemark", "local: Kafka"];
-    let mut lines = vec![Line::from(head.map(str::to_string))];
-    for (row, title, figure) in HEADLINES {
-        let mut line = vec![title, figure];
-        for disk in QUOTED {
-            let table = page::split(results, disk)?.1;
-            line.extend(
-                [System::Tidemark, System::Kafka].map(|it| median(table, row, figure, it).unwrap_or("–")),
-            );
+    let head = ["disk", "load", "figure"].into_iter().chain(PAIRS.map(|it| it.0));
+    let mut lines = vec![Line::from_iter(head.map(str::to_string))];
+    for disk in QUOTED {
+        let table = page::split(results, disk)?.1;
+        for (at, (row, title, figure)) in HEADLINES.into_iter().enumerate() {
+            let of = |system| median(table, row, figure, system).unwrap_or("–");
+            let names = [if at == 0 { disk } else { "" }, title, figure].map(str::to_string);
+            let pairs = PAIRS.map(|(_, ours, theirs)| format!("{} / {}", of(ours), of(theirs)));
+            lines.push(names.into_iter().chain(pairs).collect());
         }
-        lines.push(line.into_iter().map(str::to_string).collect());
     }
     let mut commits = BTreeSet::new();
     for disk in QUOTED {

@@ -21,8 +21,9 @@ fn commits_come_from_the_setup_and_the_notes() {
 
 #[test]
 fn only_a_complete_section_is_replaced() {
-    let measured = |(name, _, _): &(&str, &str, &str)| {
-        let mut record = record(name);
+    let rows = || ROWS.iter().filter(|row| (SECTIONS[4].has)(row));
+    let measured = |row: &Row| {
+        let mut record = record(row.name);
         for p99 in [1.0, 9.0, 2.0] {
             record.add(System::Tidemark, run(p99, 50.0));
             record.add(System::Kafka, run(2.0 * p99, 50.0));
@@ -30,9 +31,9 @@ fn only_a_complete_section_is_replaced() {
         record
     };
     let root = copy_of_pages();
-    sections(root.path(), "local", "", HEADLINES[1..].iter().map(measured).collect()).unwrap();
+    sections(root.path(), "local", "", rows().skip(1).map(measured).collect()).unwrap();
     assert!(changed(root.path()).is_empty());
-    sections(root.path(), "local", "", HEADLINES.iter().map(measured).collect()).unwrap();
+    sections(root.path(), "local", "", rows().map(measured).collect()).unwrap();
     assert_eq!(changed(root.path()), ["local", "README.md"]);
-    assert!(page::read(root.path(), "README.md").unwrap().contains("| 2.00 | 4.00 |\n"));
+    assert!(page::read(root.path(), "README.md").unwrap().contains("| 2.00 / 4.00 |\n"));
 }
