@@ -30,8 +30,10 @@ impl Page {
 
 const README: &str = "README.md";
 
-/// The page of the everyday rows and the comparison.
+/// The page of the everyday rows.
 pub(super) const RESULTS: &str = "docs/results/benchmarks.md";
+/// The page of the comparison.
+const LONGER_RUNS: &str = "docs/results/longer-runs.md";
 /// The page of the rows for scale, recovery and single features.
 const FEATURES: &str = "docs/results/features.md";
 
@@ -47,6 +49,7 @@ pub(super) fn with_section(name: &str) -> &'static str {
     match name {
         "scale" | "recovery" | tiered::NAME => FEATURES,
         "registry" | "files" | "log-dirs" | "balancer" | "app" => FEATURES,
+        "comparison" => LONGER_RUNS,
         _ => RESULTS,
     }
 }
