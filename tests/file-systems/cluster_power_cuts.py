@@ -1,14 +1,16 @@
 """Cuts the power of three nodes and of their devices, which lose and tear unflushed writes. Needs Linux and root."""
 
 # The devices are those of power_cuts.py, and so slow that followers fetch during their fsyncs. After each cut,
-# one node stays down until the other two accept records, so a follower that has acknowledged too much becomes a
-# leader. All replicas must then have every acknowledged record and offset commit.
+# one node stays down. A partition would wait for it, so the test asks for unclean elections among the other two.
+# Those have every acknowledged record, unless a follower has acknowledged too much. All replicas must then have
+# every acknowledged record and offset commit.
 #
 # With --other, node 3 runs another release.
 
 import argparse
 import contextlib
 import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -16,7 +18,7 @@ from chaos import CLONE_NEWNET
 from cluster import DISK_MEBIBYTES, Cluster, Layout, Member
 from loop_mount import run, unshare
 from lossy_mount import LossyMount, lossy_mount
-from wire import TIMEOUT_SECONDS
+from wire import HOST, TIMEOUT_SECONDS
 
 NODES = 3
 # Each check reads all records, so the test starts a new cluster after this many cuts.
@@ -47,7 +49,8 @@ class LossyCluster(Cluster):
         *first, last = self.random.sample(self.nodes, NODES)
         for node in first:
             self.start(node)
-        self.progress()
+        elect = [first[0].binary, "cluster", "elect-leaders", "--unclean", "-b", f"{HOST}:{first[0].port}"]
+        self.progress(lambda: subprocess.run(elect, capture_output=True, timeout=TIMEOUT_SECONDS, check=False))
         self.start(last)
         self.settle()
 
