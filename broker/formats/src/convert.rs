@@ -14,6 +14,8 @@ use std::collections::BTreeMap;
 
 /// The memory for the parsed JSON of a Protobuf value, which is encoded from a tree.
 const TREE_BYTES_MAX: usize = 128 << 20;
+/// The size of a node of a `BTreeMap`, which is the most that a byte of JSON needs in such a tree.
+const NODE_BYTES: usize = 640;
 
 pub(crate) type Headers = Vec<(String, Option<Bytes>)>;
 
@@ -139,7 +141,7 @@ impl Converter {
             (Part::Null, _) => return Ok(None),
             (Part::Bytes(bytes), None) => bytes,
             (Part::Bytes(_), Some(encoder)) => return Err(encoder.not_json()),
-            (Part::Json(json), None) => syntax::string(&json).unwrap_or(json).into_bytes(),
+            (Part::Json(json), None) => syntax::string(&json).as_deref().unwrap_or(&json).into(),
             (Part::Json(json), Some(encoder)) => match encoder.encode(&json) {
                 Ok(bytes) => bytes,
                 // A string schema takes the digits of a number, as a key without a schema does.
@@ -200,7 +202,7 @@ impl Encoder {
         }
         let json = self.prepare(json)?;
         let payload = schema.encode_avro_text(&json).unwrap_or_else(|| {
-            if tree_bytes(&json) > TREE_BYTES_MAX {
+            if json.len() > TREE_BYTES_MAX / NODE_BYTES && tree_bytes(&json) > TREE_BYTES_MAX {
                 return Err(DataError::new(format!(
                     "its JSON needs more than {TREE_BYTES_MAX} bytes of memory"
                 )));
@@ -218,17 +220,20 @@ impl Encoder {
         }
         let (mut quoted, mut copied) = (String::new(), 0);
         for syntax::Member { name, json: member, offset } in syntax::each_member(json) {
-            let kind = self.fields.get(&name).copied();
+            if member.starts_with(['"', 't', 'f', 'n']) {
+                continue;
+            }
+            let kind = self.fields.get(&*name).copied();
             if kind == Some(FieldType::Decimal) && syntax::is_number(member) && !member.contains(['e', 'E']) {
                 quoted.extend([&json[copied..offset], "\"", member, "\""]);
                 copied = offset + member.len();
-            } else if self.dates.get(&name).is_some_and(|kind| date::is_compact(member, *kind)) {
+            } else if self.dates.get(&*name).is_some_and(|kind| date::is_compact(member, *kind)) {
                 return Err((
-                    Some(name),
+                    Some(name.into()),
                     Cause::wrong_type(member, "a date in quotes, such as \"2024-01-31\""),
                 ));
             } else {
-                check_numbers(member, kind).map_err(|cause| (Some(name), cause))?;
+                check_numbers(member, kind).map_err(|cause| (Some(name.into()), cause))?;
             }
         }
         Ok(if copied == 0 { json.into() } else { (quoted + &json[copied..]).into() })
@@ -246,8 +251,8 @@ impl Encoder {
 /// An estimate of the memory that `serde_json::Value` needs for `json`.
 fn tree_bytes(json: &str) -> usize {
     let bytes = |(_, token): (usize, &str)| match token {
-        // A node of a `BTreeMap`, and the smallest `Vec`.
-        "{" => 640,
+        "{" => NODE_BYTES,
+        // The smallest `Vec`.
         "[" => 128,
         "," | ":" => 64,
         _ => token.len(),

@@ -123,15 +123,15 @@ impl Cursor {
 
     /// The cursor after `text`, which is UTF-8 and may end inside a character.
     pub(crate) fn after(mut self, text: &[u8]) -> Cursor {
-        for &byte in text {
-            match byte {
-                b'\n' if self.after_cr => {}
-                b'\n' | b'\r' => self.position = Position { line: self.position.line + 1, column: 1 },
-                0x80..0xc0 => {}
-                _ => self.position.column += 1,
-            }
-            self.after_cr = byte == b'\r';
+        let mut line_start = 0;
+        for at in memchr::memchr2_iter(b'\n', b'\r', text) {
+            let after_cr = at.checked_sub(1).map_or(self.after_cr, |before| text[before] == b'\r');
+            let line = self.position.line + u64::from(!(after_cr && text[at] == b'\n'));
+            (self.position, line_start) = (Position { line, column: 1 }, at + 1);
         }
+        let characters = text[line_start..].iter().filter(|byte| !matches!(byte, 0x80..0xc0)).count();
+        self.position.column += characters as u64;
+        self.after_cr = text.last().map_or(self.after_cr, |last| *last == b'\r');
         self
     }
 }

@@ -82,12 +82,13 @@ fn needs_mark(text: &str) -> bool {
 /// Matches `1e5`, `50%`, `1/2`, `9 am` and `SEPT2`.
 fn looks_like_number_or_date(text: &str) -> bool {
     let is_known = |word: &str| {
-        let word = word.to_ascii_lowercase();
-        ["", "e", "am", "pm"].contains(&word.as_str())
-            || (word.len() >= 3 && MONTHS.iter().any(|month| month.starts_with(&word)))
+        let starts = |month: &&str| month.get(..word.len()).is_some_and(|it| it.eq_ignore_ascii_case(word));
+        ["", "e", "am", "pm"].iter().any(|known| known.eq_ignore_ascii_case(word))
+            || (word.len() >= 3 && MONTHS.iter().any(starts))
     };
-    text.contains(char::is_numeric)
-        && text.split(|c: char| c.is_numeric() || c.is_whitespace() || NUMERIC.contains(c)).all(is_known)
+    let separates =
+        |c: char| !c.is_ascii_alphabetic() && (c.is_numeric() || c.is_whitespace() || NUMERIC.contains(c));
+    text.split(separates).all(is_known) && text.contains(char::is_numeric)
 }
 
 /// Matches `2024-01-31`, which means the same in every spreadsheet and is how a schema's dates are written.

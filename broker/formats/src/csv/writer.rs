@@ -12,10 +12,11 @@ use crate::writer::Exported;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use schema::{FieldType, Schema};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// The names of columns with their cells, which are not quoted yet.
-type NamedCells = Vec<(String, String)>;
+type NamedCells<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
 
 pub(crate) struct CsvWriter {
     metadata: Metadata,
@@ -68,9 +69,10 @@ impl CsvWriter {
             return;
         }
         // `write` reports the error.
-        for (name, _) in self.cells(record).unwrap_or_default() {
+        let Ok(value) = Content::value(record) else { return };
+        for (name, _) in self.cells(record, &value).unwrap_or_default() {
             if !self.is_left_out(&name) {
-                self.add_column(name);
+                self.add_column(name.into_owned());
             }
         }
     }
@@ -78,9 +80,10 @@ impl CsvWriter {
     /// The record's row, after the header if it is the first.
     pub(crate) fn write(&mut self, record: &Exported<'_>) -> Result<String, WriteError> {
         self.preview(record);
-        let mut row = vec![String::new(); self.columns.len()];
-        for (name, cell) in self.cells(record)? {
-            match self.columns.get(&name) {
+        let value = Content::value(record)?;
+        let mut row = vec![Cow::Borrowed(""); self.columns.len()];
+        for (name, cell) in self.cells(record, &value)? {
+            match self.columns.get(&*name) {
                 Some(index) => row[*index] = cell,
                 None if self.is_left_out(&name) => {}
                 None if row.len() == COLUMNS_MAX => return Err(WriteError::TooManyColumns(COLUMNS_MAX)),
@@ -88,8 +91,9 @@ impl CsvWriter {
             }
         }
         // The reader rejects a row that repeats the header, unless all of its cells are quoted.
-        let repeats_header = self.columns.iter().all(|(name, index)| row[*index] == mark(name));
-        Ok(self.take_header() + &line(&row, repeats_header))
+        let is_name = |name: &str, cell: &str| cell.ends_with(name) && cell == mark(name);
+        let repeats_header = self.columns.iter().all(|(name, index)| is_name(name, &row[*index]));
+        Ok(with_line(self.take_header(), &row, repeats_header))
     }
 
     /// The header, unless it has been written or has no columns yet.
@@ -97,11 +101,11 @@ impl CsvWriter {
         if self.columns.is_empty() || std::mem::replace(&mut self.has_header, true) {
             return String::new();
         }
-        let mut names = vec![String::new(); self.columns.len()];
+        let mut names = vec![Cow::Borrowed(""); self.columns.len()];
         for (name, index) in &self.columns {
-            names[*index] = mark(name).into_owned();
+            names[*index] = mark(name);
         }
-        [if self.bom { "\u{feff}" } else { "" }, &line(&names, false)].concat()
+        with_line(if self.bom { "\u{feff}" } else { "" }.to_owned(), &names, false)
     }
 
     fn add_column(&mut self, name: String) {
@@ -115,58 +119,60 @@ impl CsvWriter {
         self.is_selection && !reserved::ALL.contains(&name)
     }
 
-    fn cells(&mut self, record: &Exported<'_>) -> Result<NamedCells, WriteError> {
-        let metadata = self.metadata;
-        let mut cells: Vec<(&str, Option<String>)> = vec![
-            (reserved::PARTITION, metadata.partition.then(|| record.partition.to_string())),
-            (reserved::OFFSET, metadata.offset.then(|| record.offset.to_string())),
-            (reserved::TIMESTAMP, metadata.timestamp.then(|| record.timestamp.to_string())),
-            (
-                reserved::HEADERS,
-                (metadata.headers && !record.headers.is_empty()).then(|| json::writer::headers(record)),
-            ),
-        ];
-        if metadata.key {
-            cells.push(whole(Content::key(record)?, reserved::KEY, reserved::KEY_BASE64));
+    fn cells<'a>(
+        &mut self,
+        record: &Exported<'_>,
+        value: &'a Content<'_>,
+    ) -> Result<NamedCells<'a>, WriteError> {
+        let (metadata, mut cells) = (self.metadata, NamedCells::with_capacity(self.columns.len()));
+        let mut add = |(name, cell): (&'static str, Option<String>)| {
+            cells.extend(cell.map(|cell| (name.into(), cell.into())));
+        };
+        add((reserved::PARTITION, metadata.partition.then(|| record.partition.to_string())));
+        add((reserved::OFFSET, metadata.offset.then(|| record.offset.to_string())));
+        add((reserved::TIMESTAMP, metadata.timestamp.then(|| record.timestamp.to_string())));
+        if metadata.headers && !record.headers.is_empty() {
+            add((reserved::HEADERS, Some(json::writer::headers(record))));
         }
-        let mut fields = Vec::new();
-        match (Content::value(record)?, record.value.schema) {
+        if metadata.key {
+            add(whole(&Content::key(record)?, reserved::KEY, reserved::KEY_BASE64));
+        }
+        match (value, record.value.schema) {
             (Content::Json(json), schema) if json.starts_with("{\"") => {
-                fields = self.fields(&json, schema)?
+                self.add_fields(json, schema, &mut cells)?;
             }
             // Without a schema the reader takes the cell as it is, so a JSON string keeps its quotes.
-            (Content::Json(json), None) => cells.push((reserved::VALUE, Some(json))),
-            (value, _) => cells.push(whole(value, reserved::VALUE, reserved::VALUE_BASE64)),
+            (Content::Json(json), None) => cells.push((reserved::VALUE.into(), json.into())),
+            (value, _) => add(whole(value, reserved::VALUE, reserved::VALUE_BASE64)),
         }
-        Ok(cells
-            .into_iter()
-            .filter_map(|(name, cell)| Some((name.to_owned(), cell?)))
-            .chain(fields)
-            .collect())
+        Ok(cells)
     }
 
-    fn fields(&mut self, object: &str, schema: Option<&Schema>) -> Result<NamedCells, WriteError> {
-        let members = syntax::members(object).unwrap_or_default();
-        if let Some(member) = members.iter().find(|member| reserved::ALL.contains(&member.name.as_str())) {
-            return Err(WriteError::ReservedName(member.name.clone()));
-        }
+    fn add_fields<'a>(
+        &mut self,
+        object: &'a str,
+        schema: Option<&Schema>,
+        cells: &mut NamedCells<'a>,
+    ) -> Result<(), WriteError> {
         let types = schema.map(|schema| self.types(schema));
         let cell_type =
             |name: &str| types.and_then(|types| types.get(name)).copied().unwrap_or(CellType::ANY);
-        let is_implied = |member: &syntax::Member<'_>| {
-            matches!(
-                (member.json, cell_type(&member.name).empty),
-                ("null", Empty::Null) | ("\"\"", Empty::Text)
-            )
+        let is_implied = |member: &syntax::Member<'_>| match member.json {
+            "null" => cell_type(&member.name).empty == Empty::Null,
+            "\"\"" => cell_type(&member.name).empty == Empty::Text,
+            _ => false,
         };
         // A row of empty cells would be skipped, or read as a tombstone.
-        let may_be_empty = !members.iter().all(is_implied);
-        let named_cell = |member: syntax::Member<'_>| {
+        let may_be_empty = !syntax::each_member(object).all(|member| is_implied(&member));
+        for member in syntax::each_member(object) {
+            if reserved::ALL.contains(&&*member.name) {
+                return Err(WriteError::ReservedName(member.name.into_owned()));
+            }
             let is_empty = may_be_empty && is_implied(&member);
-            let cell = if is_empty { String::new() } else { cell(member.json, cell_type(&member.name).kind) };
-            (member.name, cell)
-        };
-        Ok(members.into_iter().map(named_cell).collect())
+            let cell = if is_empty { "".into() } else { cell(member.json, || cell_type(&member.name).kind) };
+            cells.push((member.name, cell));
+        }
+        Ok(())
     }
 
     fn types(&mut self, schema: &Schema) -> &BTreeMap<String, CellType> {
@@ -184,33 +190,39 @@ impl CsvWriter {
 
 /// The column and the cell of a key, or of a value without fields.
 fn whole(
-    content: Content<'_>,
+    content: &Content<'_>,
     column: &'static str,
     base64_column: &'static str,
 ) -> (&'static str, Option<String>) {
     match content {
         Content::Null => (column, None),
-        Content::Json(json) => (column, Some(cell(&json, FieldType::Any))),
+        Content::Json(json) => (column, Some(cell(json, || FieldType::Any).into_owned())),
         Content::Text(text) => (column, Some(mark(text).into_owned())),
         Content::Binary(bytes) => (base64_column, Some(mark(&STANDARD.encode(bytes)).into_owned())),
     }
 }
 
-fn cell(json: &str, kind: FieldType) -> String {
-    let is_numeric = matches!(kind, FieldType::Integer | FieldType::Number | FieldType::Decimal);
+fn cell(json: &str, kind: impl Fn() -> FieldType) -> Cow<'_, str> {
+    let is_numeric = || matches!(kind(), FieldType::Integer | FieldType::Number | FieldType::Decimal);
     match syntax::string(json) {
-        None => json.to_owned(),
-        Some(text) if is_numeric && syntax::is_number(&text) => text,
-        Some(text) => mark(&text).into_owned(),
+        None => json.into(),
+        Some(text) if syntax::is_number(&text) && is_numeric() => text,
+        Some(Cow::Borrowed(text)) => mark(text),
+        Some(text) => mark(&text).into_owned().into(),
     }
 }
 
-/// Cells with any of the usual delimiters are quoted, because the user's locale selects a spreadsheet's.
-fn line(cells: &[String], quote_all: bool) -> String {
+/// Appends a line to `out`. Cells with any of the usual delimiters are quoted, because the user's locale
+/// selects a spreadsheet's.
+fn with_line(mut out: String, cells: &[Cow<'_, str>], quote_all: bool) -> String {
     let is_special = |c: char| c == '"' || c.is_control() || DELIMITERS.contains(&c);
-    let quoted = |cell: &String| match quote_all || cell.contains(is_special) || cell.ends_with(' ') {
-        true => format!("\"{}\"", cell.replace('"', "\"\"")),
-        false => cell.clone(),
-    };
-    cells.iter().map(quoted).collect::<Vec<_>>().join(",") + "\n"
+    out.reserve(cells.iter().map(|cell| cell.len() + 3).sum());
+    for (index, cell) in cells.iter().enumerate() {
+        out.extend((index > 0).then_some(','));
+        match quote_all || cell.contains(is_special) || cell.ends_with(' ') {
+            true => out.extend(["\"", &cell.replace('"', "\"\""), "\""]),
+            false => out.push_str(cell),
+        }
+    }
+    out + "\n"
 }

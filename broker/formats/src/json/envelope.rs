@@ -15,7 +15,7 @@ pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
     let (mut key, mut value, mut encoding, mut headers) = (Part::Null, None, None, Vec::new());
     let (mut partition, mut timestamp) = (None, None);
     for member in syntax::each_member(json) {
-        match member.name.as_str() {
+        match &*member.name {
             "key" => {
                 key = base64(member.json).map_or_else(|| Part::from_json(member.json.to_owned()), Part::Bytes)
             }
@@ -47,7 +47,7 @@ pub(crate) fn parse_headers(json: &str) -> Result<Headers, Cause> {
             "null" => None,
             value => Some(bytes(value)?.into()),
         };
-        Some((syntax::string(member("key")?)?, value))
+        Some((syntax::string(member("key")?)?.into_owned(), value))
     };
     let headers = syntax::elements(json).and_then(|elements| elements.into_iter().map(header).collect());
     headers.ok_or(Cause::Envelope("the headers must be an array of objects with \"key\" and \"value\""))
@@ -55,7 +55,7 @@ pub(crate) fn parse_headers(json: &str) -> Result<Headers, Cause> {
 
 /// The bytes of a string or of `{"base64": ...}`.
 fn bytes(json: &str) -> Option<Vec<u8>> {
-    syntax::string(json).map(String::into_bytes).or_else(|| base64(json))
+    syntax::string(json).map(|text| text.into_owned().into_bytes()).or_else(|| base64(json))
 }
 
 fn base64(json: &str) -> Option<Vec<u8>> {

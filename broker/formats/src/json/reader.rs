@@ -154,7 +154,18 @@ impl Scan {
     /// invalid.
     fn advance(&mut self, bytes: &[u8], whole_line: bool) -> bool {
         let is_scalar = !matches!(bytes.first(), Some(b'{' | b'[' | b'"'));
-        for &byte in &bytes[self.length..] {
+        loop {
+            let rest = &bytes[self.length..];
+            // Skip the bytes that cannot change the state.
+            self.length += match () {
+                () if whole_line => memchr::memchr2(b'\n', b'\r', rest).unwrap_or(rest.len()),
+                () if self.in_string && !self.escaped => {
+                    let is_special = |byte: &u8| matches!(byte, b'"' | b'\\' | b'\n' | b'\r');
+                    rest.iter().position(is_special).unwrap_or(rest.len())
+                }
+                () => 0,
+            };
+            let Some(&byte) = bytes.get(self.length) else { return false };
             let is_line_end = matches!(byte, b'\n' | b'\r');
             if (is_line_end && (whole_line || self.in_string))
                 || (is_scalar && !whole_line && syntax::ends_scalar(byte))
@@ -162,7 +173,7 @@ impl Scan {
                 return true;
             }
             self.length += 1;
-            if whole_line || is_scalar || std::mem::take(&mut self.escaped) {
+            if is_scalar || std::mem::take(&mut self.escaped) {
                 continue;
             }
             match (byte, self.in_string) {
@@ -176,7 +187,6 @@ impl Scan {
                 return true;
             }
         }
-        false
     }
 }
 

@@ -4,30 +4,37 @@
 use crate::error::{Cause, shorten};
 use schema::limits::MAX_VALUE_DEPTH;
 use serde::de::IgnoredAny;
-use std::ops::Range;
+use std::borrow::Cow;
 
 /// A problem, and its offset in the text in bytes.
 pub(crate) type SyntaxError = (usize, Cause);
 
 /// The tokens of valid JSON, with their offsets.
 pub fn tokens(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let (bytes, mut end) = (text.as_bytes(), 0);
+    let mut end = 0;
     std::iter::from_fn(move || {
-        let start = end + bytes.get(end..)?.iter().position(|byte| !byte.is_ascii_whitespace())?;
-        end = start + 1;
-        match bytes[start] {
-            b'"' => loop {
-                end += bytes.get(end..)?.iter().position(|byte| matches!(byte, b'"' | b'\\'))? + 1;
-                if bytes[end - 1] == b'"' {
-                    break;
-                }
-                end += 1;
-            },
-            b'{' | b'}' | b'[' | b']' | b',' | b':' => {}
-            _ => end += bytes[end..].iter().take_while(|byte| !ends_scalar(**byte)).count(),
-        }
+        let (start, _) = next_token(text.as_bytes(), &mut end)?;
         Some((start, text.get(start..end)?))
     })
+}
+
+/// Moves `end` past the next token, and returns the token's offset and first byte.
+#[inline(always)]
+fn next_token(bytes: &[u8], end: &mut usize) -> Option<(usize, u8)> {
+    let start = *end + bytes.get(*end..)?.iter().position(|byte| !byte.is_ascii_whitespace())?;
+    *end = start + 1;
+    match bytes[start] {
+        b'"' => loop {
+            *end += memchr::memchr2(b'"', b'\\', bytes.get(*end..)?)? + 1;
+            if bytes[*end - 1] == b'"' {
+                break;
+            }
+            *end += 1;
+        },
+        b'{' | b'}' | b'[' | b']' | b',' | b':' => {}
+        _ => *end += bytes[*end..].iter().take_while(|byte| !ends_scalar(**byte)).count(),
+    }
+    Some((start, bytes[start]))
 }
 
 /// Whether `byte` cannot be part of a number, `true`, `false` or `null`.
@@ -38,41 +45,43 @@ pub(crate) fn ends_scalar(byte: u8) -> bool {
 /// Checks one JSON value, and returns it without white space and with only the necessary escapes.
 pub(crate) fn compact(text: &str) -> Result<String, SyntaxError> {
     serde_json::from_str::<IgnoredAny>(text).map_err(|error| located(text, &error))?;
-    let mut out = String::with_capacity(text.len());
-    // The keys of the open objects: where each is in `out`, and where in `text`.
-    let mut keys: Vec<(Range<usize>, usize)> = Vec::new();
+    // `out` is the result for `text[..copied]`, and the text from there to `end` needs no change.
+    let (mut out, mut copied, mut end) = (String::with_capacity(text.len()), 0, 0);
+    // The keys of the open objects, with their offsets.
+    let mut keys: Vec<(Cow<'_, str>, usize)> = Vec::with_capacity(16);
     // For each open object or array, the number of keys before it.
     let mut open = Vec::new();
-    let mut last_string = (0..0, 0);
-    for (offset, token) in tokens(text) {
-        let start = out.len();
-        if token.contains('\\') {
-            let string: String =
-                serde_json::from_str(token).map_err(|error| (offset, located(token, &error).1))?;
-            out.push_str(&quote(&string));
-        } else {
-            out.push_str(token);
+    let (mut last_string, has_escapes) = ((Cow::Borrowed(""), 0), text.contains('\\'));
+    while let (before, Some((start, first))) = (end, next_token(text.as_bytes(), &mut end)) {
+        if start > before {
+            out.push_str(&text[std::mem::replace(&mut copied, start)..before]);
         }
-        match token.as_bytes()[0] {
-            b'"' => last_string = (start..out.len(), offset),
-            b':' => keys.push(last_string.clone()),
+        match first {
+            b'"' if has_escapes && text[start..end].contains('\\') => {
+                let token = &text[start..end];
+                let string: String =
+                    serde_json::from_str(token).map_err(|error| (start, located(token, &error).1))?;
+                last_string = (quote(&string).into(), start);
+                out.extend([&text[std::mem::replace(&mut copied, end)..start], &last_string.0]);
+            }
+            b'"' => last_string = (text[start..end].into(), start),
+            b':' => keys.push(std::mem::take(&mut last_string)),
             b'{' | b'[' if open.len() == MAX_VALUE_DEPTH => {
-                return Err((offset, Cause::TooDeep(MAX_VALUE_DEPTH)));
+                return Err((start, Cause::TooDeep(MAX_VALUE_DEPTH)));
             }
             b'{' | b'[' => open.push(keys.len()),
             b'}' | b']' => {
                 let first = open.pop().unwrap_or(0);
-                let name = |key: &(Range<usize>, usize)| &out[key.0.clone()];
-                keys[first..].sort_by_key(name);
-                if let Some(pair) = keys[first..].windows(2).find(|pair| name(&pair[0]) == name(&pair[1])) {
-                    return Err((pair[1].1, Cause::DuplicateKey(shorten(name(&pair[1])))));
+                keys[first..].sort_by(|(a, _), (b, _)| a.len().cmp(&b.len()).then_with(|| a.cmp(b)));
+                if let Some([_, (name, offset)]) = keys[first..].array_windows().find(|[a, b]| a.0 == b.0) {
+                    return Err((*offset, Cause::DuplicateKey(shorten(name))));
                 }
                 keys.truncate(first);
             }
             _ => {}
         }
     }
-    Ok(out)
+    Ok(out + &text[copied..end])
 }
 
 /// The first syntax error in the start of a value, unless the only problem is that the text ends.
@@ -115,7 +124,7 @@ fn usual_mistake(before: &str, rest: &str) -> Option<&'static str> {
 
 /// One member of an object, or one element of an array, whose name is empty.
 pub(crate) struct Member<'a> {
-    pub(crate) name: String,
+    pub(crate) name: Cow<'a, str>,
     /// The value's JSON.
     pub(crate) json: &'a str,
     /// The offset of the value in the text of the object.
@@ -138,32 +147,32 @@ pub(crate) fn each_member(text: &str) -> impl Iterator<Item = Member<'_>> {
 }
 
 fn children(text: &str) -> impl Iterator<Item = Member<'_>> {
-    let (mut name, mut depth) = (String::new(), 0_usize);
-    let mut value: Option<Range<usize>> = None;
-    tokens(text).skip(1).filter_map(move |(offset, token)| {
-        match token {
-            ":" if depth == 0 => name = value.take().and_then(|key| string(&text[key])).unwrap_or_default(),
-            "," | "}" | "]" if depth == 0 => {
-                let value = value.take()?;
-                return Some(Member {
-                    name: std::mem::take(&mut name),
-                    offset: value.start,
-                    json: &text[value],
-                });
+    let mut end = 1;
+    std::iter::from_fn(move || {
+        let (mut name, mut offset, mut depth) = (Cow::Borrowed(""), None, 0_usize);
+        loop {
+            let (before, (start, first)) = (end, next_token(text.as_bytes(), &mut end)?);
+            match first {
+                b':' if depth == 0 => {
+                    name = string(&text[offset.take()?..before]).unwrap_or_default();
+                    continue;
+                }
+                b',' | b'}' | b']' if depth == 0 => {
+                    return offset.map(|offset| Member { name, offset, json: &text[offset..before] });
+                }
+                b'{' | b'[' => depth += 1,
+                b'}' | b']' => depth -= 1,
+                _ => {}
             }
-            _ => {
-                depth =
-                    depth + usize::from(matches!(token, "{" | "[")) - usize::from(matches!(token, "}" | "]"));
-                value.get_or_insert(offset..offset).end = offset + token.len();
-            }
+            offset.get_or_insert(start);
         }
-        None
     })
 }
 
-/// The text of a JSON string, or `None` for other JSON.
-pub(crate) fn string(json: &str) -> Option<String> {
-    json.starts_with('"').then(|| serde_json::from_str(json).ok()).flatten()
+/// The text of a valid JSON string, or `None` for other JSON.
+pub(crate) fn string(json: &str) -> Option<Cow<'_, str>> {
+    let text = json.strip_prefix('"')?.strip_suffix('"')?;
+    if text.as_bytes().contains(&b'\\') { serde_json::from_str(json).ok() } else { Some(text.into()) }
 }
 
 /// `text` as a JSON string.

@@ -60,7 +60,9 @@ fn json(content: Content<'_>) -> String {
 
 /// Escapes the control and invisible characters that JSON allows in strings. All are below U+10000.
 fn printable(json: String) -> String {
-    if !json.contains(needs_escape) {
+    // Without an early exit, the compiler vectorizes this loop.
+    let is_plain = json.bytes().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~'));
+    if is_plain || !json.contains(needs_escape) {
         return json;
     }
     let mut escaped = String::with_capacity(json.len() + 8);

@@ -16,8 +16,8 @@ use crate::tree::{quote, separate, write_key};
 use crate::{DataError, JsonForm};
 
 pub(super) fn decode(schema: &AvroSchema, payload: &[u8], form: JsonForm) -> Result<String, DataError> {
-    let mut decoder =
-        Decoder { types: &schema.types, form, cursor: Cursor::new(payload), out: String::new() };
+    let out = String::with_capacity(2 * payload.len().min(1 << 10));
+    let mut decoder = Decoder { types: &schema.types, form, cursor: Cursor::new(payload), out };
     decoder.value(schema.root, 0)?;
     decoder.cursor.finish()?;
     Ok(decoder.out)

@@ -25,7 +25,7 @@ impl AvroSchema {
 
 fn encode(schema: &AvroSchema, json: &str, parsed_bytes_max: usize) -> Result<Vec<u8>, DataError> {
     // A value takes at least two bytes with its comma.
-    let encoder = Encoder::new(schema, json.len() / 2 + 1, Vec::new());
+    let encoder = Encoder::new(schema, json.len() / 2 + 1, Vec::with_capacity(json.len().min(1 << 10)));
     let mut parts = Parts { encoder, parsed_bytes_max };
     parts.value(schema.root, json, 0)?;
     Ok(parts.encoder.out)
