@@ -50,10 +50,10 @@ const COMPRESSED_LINE_BYTES_MIN: usize = 64 << 20;
 /// An upper bound on the bytes that a record takes in a batch besides its key and value.
 const RECORD_OVERHEAD: usize = 64;
 
-/// The default `batch.size`, which is Kafka's.
+/// The largest default `batch.size`. With smaller batches, the wait for acknowledgements limits the rate.
+const BATCH_BYTES_MAX: usize = 256 << 10;
+/// The default if the broker does not describe the topic, which is Kafka's.
 const BATCH_BYTES: usize = 16_384;
-/// The default for a file. With smaller batches, the requests take more CPU time than the conversion.
-const FILE_BATCH_BYTES: usize = 256 << 10;
 
 /// Shown at the end of `--help`.
 const EXAMPLES: &str = "\
@@ -111,8 +111,8 @@ pub struct Produce {
     #[arg(long, value_name = "MS", default_value_t = 5)]
     pub linger_ms: u64,
 
-    /// Maximum size of a batch for one partition (batch.size). The default is 16384, and with --format up to
-    /// 262144, as the topic's max.message.bytes allows.
+    /// Maximum size of a batch for one partition (batch.size). The default is half of the topic's
+    /// max.message.bytes, and at most 262144.
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
     pub batch_size: Option<u32>,
 
@@ -226,21 +226,26 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let mut admin = target.connect(&rt).await?;
     let mut file = options.file.prepare(&rt, &target, options).await?;
     if let Some(file) = file.take_if(|_| options.file.dry_run) {
-        let limits = topic_limits(&mut admin, options).await;
+        let allowed = message_bytes_max(&mut admin, &options.topic).await;
+        let limits = topic_limits(&mut admin, allowed, options).await;
         let partitions = admin.topic(&options.topic).await.ok().map(|topic| topic.partitions.len());
-        return file.open(line_bytes_max(&mut admin, options).await, partitions).dry_run(limits).await;
+        return file.open(line_bytes_max(allowed, options), partitions).dry_run(limits).await;
     }
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
     let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
     consume::selected_partitions(&topic, options.partition.as_slice())?;
+    let allowed = message_bytes_max(&mut admin, &options.topic).await;
     let format = stdin_lines::Format {
         keep_bytes: options.keep_bytes,
-        bytes_max: line_bytes_max(&mut admin, options).await,
+        bytes_max: line_bytes_max(allowed, options),
         needs_line_end: options.needs_line_end(),
     };
-    let limits =
-        if file.is_some() { topic_limits(&mut admin, options).await } else { TopicLimits::default() };
+    let limits = if file.is_some() {
+        topic_limits(&mut admin, allowed, options).await
+    } else {
+        TopicLimits::default()
+    };
     drop(admin);
     let file = match file {
         Some(file) => Some(file.open(format.bytes_max, Some(topic.partitions.len())).checked(limits).await?),
@@ -253,8 +258,8 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
         );
     }
     let mut config = options.config(format.bytes_max);
-    if let (None, Some(bytes_max)) = (options.batch_size, limits.message_bytes_max) {
-        config.batch_bytes = (bytes_max / 2).clamp(1, FILE_BATCH_BYTES);
+    if let (None, Some(bytes_max)) = (options.batch_size, allowed) {
+        config.batch_bytes = (bytes_max / 2).clamp(1, BATCH_BYTES_MAX);
     }
     let start_input = || match file {
         Some(file) => Input::file(options, file),
@@ -289,9 +294,8 @@ async fn message_bytes_max(admin: &mut Admin, topic: &str) -> Option<usize> {
 }
 
 /// The longest line that is sent: the topic's `max.message.bytes`, or more if the broker has to decide.
-async fn line_bytes_max(admin: &mut Admin, options: &Produce) -> usize {
-    let allowed = message_bytes_max(admin, &options.topic).await.unwrap_or(COMPRESSED_LINE_BYTES_MIN);
-    allowed.max(if options.compression_type == Codec::None {
+fn line_bytes_max(allowed: Option<usize>, options: &Produce) -> usize {
+    allowed.unwrap_or(COMPRESSED_LINE_BYTES_MIN).max(if options.compression_type == Codec::None {
         LINE_BYTES_MIN
     } else {
         COMPRESSED_LINE_BYTES_MIN
@@ -299,11 +303,10 @@ async fn line_bytes_max(admin: &mut Admin, options: &Produce) -> usize {
 }
 
 /// What the topic requires of a record, as far as the broker describes it.
-async fn topic_limits(admin: &mut Admin, options: &Produce) -> TopicLimits {
-    let bytes_max = message_bytes_max(admin, &options.topic).await;
+async fn topic_limits(admin: &mut Admin, allowed: Option<usize>, options: &Produce) -> TopicLimits {
     let policy = admin.topic_config(&options.topic, "cleanup.policy").await.ok().flatten();
     TopicLimits {
-        message_bytes_max: bytes_max
+        message_bytes_max: allowed
             .filter(|_| options.compression_type == Codec::None)
             .map(|bytes| bytes.saturating_sub(options.record.bytes_max())),
         needs_key: policy.is_some_and(|policy| policy.contains("compact")),
@@ -344,14 +347,12 @@ impl ProduceLoop {
                 }
             };
             match item {
-                Item::Record(record, reservation) => {
+                Item::Record(record) => {
                     if !self.send(input.line(), record).await {
                         return input.unsent_message(true);
                     }
-                    if reservation.is_some() {
-                        self.await_group(reservation, result_sender.clone());
-                    }
                 }
+                Item::GroupEnd(reservation) => self.await_group(Some(reservation), result_sender.clone()),
                 Item::TooLong(why) => self.report.too_long(input.line(), &why),
                 Item::Invalid(why) => return Some(why),
             }

@@ -5,15 +5,18 @@
 //! pipe.
 
 use formats::Encoding;
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead, BufReader, Read};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex};
 use tokio::sync::mpsc;
 
-/// Maximum number of lines that have been read but not yet passed to the producer.
-const LINES_MAX: usize = 1_024;
+/// Maximum number of groups that have been read but not yet passed to the producer.
+const GROUPS_MAX: usize = 2;
+/// The most bytes of one read.
+const READ_BYTES: usize = 64 << 10;
 /// Memory for lines without a delivery result, in bytes.
 const BUDGET_BYTES: usize = 64 << 20;
-/// Memory per line besides its content, in bytes: the task that awaits its delivery, and its queue entries.
+/// Memory per line besides its content, in bytes: the state of its delivery, and its queue entries.
 pub const LINE_OVERHEAD: usize = 512;
 
 /// How standard input is divided into lines.
@@ -29,77 +32,76 @@ pub struct Format {
     pub needs_line_end: bool,
 }
 
-/// A line, without its line end.
-pub struct Line {
-    /// The line's bytes, or its length if that exceeds [`Format::bytes_max`].
-    pub bytes: Result<Vec<u8>, usize>,
-    /// The line's share of the memory budget. Hold it until the delivery result is known.
-    pub reservation: Reservation,
+/// A line's bytes without its line end, or its length if that exceeds [`Format::bytes_max`].
+pub type Line = Result<Vec<u8>, usize>;
+
+/// The lines that a thread reads.
+pub struct Lines {
+    /// Groups of lines, each with its share of the memory budget. They end after the first error.
+    pub groups: mpsc::Receiver<io::Result<(Vec<Line>, Reservation)>>,
+    read: Arc<AtomicU64>,
 }
 
-/// The stream of lines. It ends after the first error.
-pub type Lines = mpsc::Receiver<io::Result<Line>>;
-
-/// Starts a thread that reads standard input.
-pub fn read(format: Format) -> Lines {
-    let (sender, lines) = mpsc::channel(LINES_MAX);
-    std::thread::spawn(move || {
-        let (mut reader, reserve) = (Reader::new(io::stdin().lock(), format), budget());
-        while let Some(line) = reader.next().transpose() {
-            let line = line.map(|bytes| {
-                let reservation = reserve(bytes.as_ref().map_or(0, Vec::capacity));
-                Line { bytes, reservation }
-            });
-            let failed = line.is_err();
-            if sender.blocking_send(line).is_err() || failed {
-                return;
-            }
-        }
-    });
-    lines
+/// Starts a thread that reads standard input, in groups of at most `group_lines_max` lines.
+pub fn read(format: Format, group_lines_max: usize) -> Lines {
+    let mut reader = Reader::new(BufReader::with_capacity(READ_BYTES, io::stdin()), format);
+    Lines::start(BUDGET_BYTES, std::iter::from_fn(move || reader.next_group(group_lines_max).transpose()))
 }
 
 /// Starts a thread that reads all of standard input as one line, with every byte kept.
 pub fn read_whole(bytes_max: usize) -> Lines {
-    let (sender, lines) = mpsc::channel(1);
     let read = move || {
         let (mut input, mut bytes) = (io::stdin().lock(), Vec::new());
         (&mut input).take(bytes_max as u64).read_to_end(&mut bytes)?;
         let excess = io::copy(&mut input, &mut io::sink())? as usize;
-        let bytes = if excess == 0 { Ok(bytes) } else { Err(bytes_max + excess) };
-        Ok(Line { bytes, reservation: budget()(0) })
+        Ok(vec![if excess == 0 { Ok(bytes) } else { Err(bytes_max + excess) }])
     };
-    std::thread::spawn(move || sender.blocking_send(read()).is_ok());
-    lines
+    Lines::start(BUDGET_BYTES, std::iter::once_with(read))
 }
 
-/// A new memory budget, as a function that blocks until it can reserve memory for a line of that many bytes.
-fn budget() -> impl Fn(usize) -> Reservation {
-    budget_of(BUDGET_BYTES)
-}
-
-/// As [`budget`], with this many bytes.
+/// A new memory budget, as a function that blocks until it can reserve that many bytes.
 pub fn budget_of(bytes: usize) -> impl Fn(usize) -> Reservation {
     let budget = Arc::new(MemoryBudget::new(bytes));
-    move |bytes| MemoryBudget::reserve(&budget, bytes + LINE_OVERHEAD)
+    move |bytes| MemoryBudget::reserve(&budget, bytes)
 }
 
-/// The message about lines that were read but not sent because of a signal: the `held` lines starting at line
-/// number `first`, and all lines still queued.
-pub fn unsent_lines_message(first: u64, held: u64, lines: &mut Lines) -> Option<String> {
-    // Close the channel first, or the reader thread could refill it as fast as it is drained.
-    lines.close();
-    let mut count = held;
-    while let Ok(line) = lines.try_recv() {
-        count += u64::from(line.is_ok());
+impl Lines {
+    fn start(
+        budget_bytes: usize,
+        input: impl Iterator<Item = io::Result<Vec<Line>>> + Send + 'static,
+    ) -> Lines {
+        let (sender, groups) = mpsc::channel(GROUPS_MAX);
+        let lines = Lines { groups, read: Arc::default() };
+        let (read, reserve) = (lines.read.clone(), budget_of(budget_bytes));
+        std::thread::spawn(move || {
+            for group in input {
+                let group = group.map(|lines| {
+                    read.fetch_add(lines.len() as u64, Ordering::Relaxed);
+                    let memory = |line: &Line| LINE_OVERHEAD + line.as_ref().map_or(0, Vec::capacity);
+                    let reservation = reserve(lines.iter().map(memory).sum());
+                    (lines, reservation)
+                });
+                let failed = group.is_err();
+                if sender.blocking_send(group).is_err() || failed {
+                    return;
+                }
+            }
+        });
+        lines
     }
-    // The reader thread may hold one more line, hence "at least".
-    (count > 0).then(|| format!("stopped before line {first}: at least {count} lines were read but not sent"))
+
+    /// The message about the lines from number `first` on that were read, but not sent because of a signal.
+    pub fn unsent_message(&self, first: u64) -> Option<String> {
+        let count = (self.read.load(Ordering::Relaxed) + 1).saturating_sub(first);
+        // The reader's buffer may hold more, hence "at least".
+        (count > 0)
+            .then(|| format!("stopped before line {first}: at least {count} lines were read but not sent"))
+    }
 }
 
 /// Divides its input into lines.
 struct Reader<R> {
-    input: R,
+    input: BufReader<R>,
     format: Format,
     /// No line has been read yet.
     at_start: bool,
@@ -107,13 +109,24 @@ struct Reader<R> {
     after_cr: bool,
 }
 
-impl<R: BufRead> Reader<R> {
-    fn new(input: R, format: Format) -> Reader<R> {
+impl<R: Read> Reader<R> {
+    fn new(input: BufReader<R>, format: Format) -> Reader<R> {
         Reader { input, format, at_start: true, after_cr: false }
     }
 
-    /// The next line, as [`Line::bytes`] has it. `None` at the end of the input.
-    fn next(&mut self) -> io::Result<Option<Result<Vec<u8>, usize>>> {
+    /// The next line, and up to `lines_max` with those that need no further read. `None` at the end.
+    fn next_group(&mut self, lines_max: usize) -> io::Result<Option<Vec<Line>>> {
+        let Some(first) = self.next()? else { return Ok(None) };
+        let mut lines = vec![first];
+        // An LF in the first byte may belong to the line before.
+        while lines.len() < lines_max && self.input.buffer().get(1..).is_some_and(|it| it.contains(&b'\n')) {
+            lines.extend(self.next()?);
+        }
+        Ok(Some(lines))
+    }
+
+    /// The next line. `None` at the end of the input.
+    fn next(&mut self) -> io::Result<Option<Line>> {
         let Format { keep_bytes, bytes_max, needs_line_end } = self.format;
         let (mut line, mut length) = (Vec::new(), 0);
         let has_end = loop {
@@ -127,7 +140,7 @@ impl<R: BufRead> Reader<R> {
                 self.input.consume(1);
                 continue;
             }
-            let end = buffer.iter().position(|byte| *byte == b'\n' || (*byte == b'\r' && !keep_bytes));
+            let end = memchr::memchr2(b'\n', if keep_bytes { b'\n' } else { b'\r' }, buffer);
             let part = &buffer[..end.unwrap_or(buffer.len())];
             line.extend_from_slice(&part[..part.len().min(bytes_max - line.len())]);
             length += part.len();

@@ -9,11 +9,12 @@ fn split(input: &[u8], keep_bytes: bool, piece: usize) -> io::Result<Vec<String>
         io::BufReader::with_capacity(piece, input),
         Format { keep_bytes, bytes_max: 8, needs_line_end: false },
     );
-    let shown = |line: Result<Vec<u8>, usize>| match line {
+    let shown = |line: Line| match line {
         Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(length) => format!("{length} bytes"),
     };
-    std::iter::from_fn(|| reader.next().transpose()).map(|line| line.map(shown)).collect()
+    let groups: io::Result<Vec<_>> = std::iter::from_fn(|| reader.next_group(3).transpose()).collect();
+    Ok(groups?.into_iter().flatten().map(shown).collect())
 }
 
 #[track_caller]
@@ -21,11 +22,6 @@ fn assert_lines(input: &str, keep_bytes: bool, expected: &[&str]) {
     for piece in [1, 2, 3, 64] {
         assert_eq!(split(input.as_bytes(), keep_bytes, piece).unwrap(), expected, "pieces of {piece}");
     }
-}
-
-fn line() -> io::Result<Line> {
-    let reservation = MemoryBudget::reserve(&Arc::new(MemoryBudget::new(1)), 1);
-    Ok(Line { bytes: Ok(b"line".to_vec()), reservation })
 }
 
 #[test]
@@ -85,16 +81,23 @@ fn oversized_reservation_waits_until_the_budget_is_unused() {
 }
 
 #[test]
-fn lines_that_were_read_and_not_sent_are_counted() {
-    let (sender, mut lines) = mpsc::channel(3);
-    (0..3).for_each(|_| assert!(sender.try_send(line()).is_ok(), "the channel has capacity"));
-    let message = unsent_lines_message(8, 1, &mut lines).expect("four lines");
-    assert_eq!(message, "stopped before line 8: at least 4 lines were read but not sent");
-    assert!(sender.try_send(line()).is_err(), "the channel is closed");
+fn a_group_does_not_wait_for_more_input() {
+    let reads = b"a\r\nb\r\n".chain(&b"c\nd\ne\nf\ng"[..]).chain(&b"h\n"[..]);
+    let format = Format { keep_bytes: false, bytes_max: 8, needs_line_end: false };
+    let mut reader = Reader::new(BufReader::new(reads), format);
+    let sizes: Vec<_> = std::iter::from_fn(|| reader.next_group(3).unwrap()).map(|it| it.len()).collect();
+    assert_eq!(sizes, [2, 3, 1, 1]);
 }
 
 #[test]
-fn signal_between_lines_reports_no_unsent_lines() {
-    let (_sender, mut lines) = mpsc::channel(3);
-    assert_eq!(unsent_lines_message(8, 0, &mut lines), None);
+fn lines_that_wait_for_memory_count_as_read_and_not_sent() {
+    let mut lines = Lines::start(1, [2, 3].into_iter().map(|count| Ok(vec![Ok(vec![]); count])));
+    let first = lines.groups.blocking_recv();
+    while lines.read.load(Ordering::Relaxed) < 5 {
+        std::thread::yield_now();
+    }
+    let message = lines.unsent_message(2).expect("four lines");
+    assert_eq!(message, "stopped before line 2: at least 4 lines were read but not sent");
+    assert_eq!(lines.unsent_message(6), None);
+    drop(first);
 }

@@ -86,7 +86,7 @@ pub async fn write<'a>(
     transaction_loop.init().await.map_err(|why| Exit::Client(format!("{why}; committed no records")))?;
     let mut input = start_input();
     let stop = transaction_loop.run(&mut input).await.err();
-    transaction_loop.end(stop, &mut input).await
+    transaction_loop.end(stop, &input).await
 }
 
 impl TransactionLoop<'_> {
@@ -114,7 +114,13 @@ impl TransactionLoop<'_> {
             self.line = input.line();
             match item {
                 None => break,
-                Some(Item::Record(record, reservation)) => self.send(record, reservation).await?,
+                Some(Item::Record(record)) => self.send(record).await?,
+                Some(Item::GroupEnd(reservation)) => {
+                    // If the last record has a reservation already, none of this group is in flight.
+                    if let Some((.., held @ None)) = self.deliveries.back_mut() {
+                        *held = Some(reservation);
+                    }
+                }
                 Some(Item::TooLong(why)) => return Err(Stop::Failed(format!("line {}: {why}", self.line))),
                 Some(Item::Invalid(why)) => return Err(Stop::Failed(why)),
             }
@@ -131,7 +137,7 @@ impl TransactionLoop<'_> {
         }
     }
 
-    async fn send(&mut self, record: Record, reservation: Option<Reservation>) -> Result<(), Stop> {
+    async fn send(&mut self, record: Record) -> Result<(), Stop> {
         if self.open.records == 0 {
             self.producer.begin().await.map_err(|error| Stop::Failed(self.explain(&error)))?;
             self.open.first_line = self.line;
@@ -141,7 +147,7 @@ impl TransactionLoop<'_> {
             () = self.signals.next() => return Err(Stop::Interrupted),
             delivery = self.producer.send(record) => delivery.expect("a transaction is open"),
         };
-        self.deliveries.push_back((self.line, delivery, reservation));
+        self.deliveries.push_back((self.line, delivery, None));
         Ok(())
     }
 
@@ -195,7 +201,7 @@ impl TransactionLoop<'_> {
     }
 
     /// Aborts the open transaction if that is possible, and reports what was committed.
-    async fn end(mut self, stop: Option<Stop>, input: &mut Input<'_>) -> Result<(), Exit> {
+    async fn end(mut self, stop: Option<Stop>, input: &Input<'_>) -> Result<(), Exit> {
         let committed = committed_message(self.committed, self.transactions);
         let open = format!("the transaction with {}", self.open.lines());
         let why = match stop {
