@@ -160,3 +160,17 @@ fn connection_reads_what_it_wrote_with_acks_0() {
         assert_eq!(single::fetched(&fetched).unwrap().high_watermark, 3);
     });
 }
+
+#[test]
+fn pipelined_request_sees_the_writes_before_it() {
+    run(2707, &[], |fixture| async move {
+        let mut connection = fixture.lone_slow_leader().await;
+        for (acks, end) in [(1, 2), (-1, 3)] {
+            let produce = single::produce(&topic(), PARTITION, acks, 5000, fixture.small_batch());
+            let _pending = connection.send(PRODUCE, &produce).await.unwrap();
+            let list = single::list_offsets(&topic(), PARTITION, LATEST);
+            let listed = connection.call(LIST_OFFSETS, &list, fixture.soon()).await.unwrap();
+            assert_eq!(single::listed(&listed).unwrap().offset, end, "acks={acks}");
+        }
+    });
+}

@@ -82,13 +82,6 @@ impl ConnectionState {
         }
     }
 
-    /// Waits until a request of `api` may start: after the earlier produce requests, unless it is one too.
-    pub async fn wait_for_turn(&mut self, api: i16) {
-        if api != ApiKey::Produce as i16 {
-            self.produces.unapplied.wait().await;
-        }
-    }
-
     /// Sets the principal of the following requests, after a login. A bound connection keeps its principal.
     pub fn set_principal(&mut self, principal: Principal) {
         if !self.is_bound {

@@ -5,8 +5,8 @@
 //!            one request at a time                        only the waits overlap
 //! ```
 //!
-//! A request starts when the previous one has been applied, or when it is a produce request that can follow
-//! the earlier ones into the shards' queues. Responses are sent in request order.
+//! A request starts when the previous one has been applied. A produce request can follow earlier ones into
+//! the shards' queues, and any other waits for their results. Responses are sent in request order.
 //!
 //! A request that cannot be parsed closes the connection, because the bytes after it cannot be trusted.
 //! `http` takes over a connection with an HTTP request, even before the broker has joined the cluster; Kafka

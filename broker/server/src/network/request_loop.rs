@@ -7,7 +7,7 @@ use super::progress::{Peer, Progress};
 use super::response_queue::{AppliedRequest, InFlight};
 use crate::context::Context;
 use crate::handlers;
-use crate::handlers::{ConnectionState, EncodedResponse, ListenerType, Outcome, RequestError};
+use crate::handlers::{ConnectionState, EncodedResponse, ListenerType, Outcome, ParsedRequest, RequestError};
 use crate::support::client_pools::{Class, UNPOOLED_BYTES, pool_time};
 use bytes::Bytes;
 use http::Login;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use storage::deadline_timer::DeadlineTimer;
 use sync::Lease;
 use tokio::io::AsyncRead;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// Maximum total frame size of one connection's pending requests. A longer request waits until the earlier
 /// ones are complete.
@@ -101,6 +101,8 @@ pub(super) struct RequestLoop<'a, R> {
     queue: mpsc::Sender<InFlight>,
     /// The end of [`OWN_CHANGE_GRACE`].
     grace_until: Instant,
+    /// Whether the last request was a produce request.
+    follows_produce: bool,
 }
 
 impl<'a, R: Runtime> RequestLoop<'a, R> {
@@ -121,6 +123,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
             budget,
             queue,
             grace_until: Instant::default(),
+            follows_produce: false,
         }
     }
 
@@ -192,31 +195,46 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
         }
     }
 
+    /// Waits for a request's part of the budget. As in Kafka, a request of another kind sees the writes
+    /// before it, so it waits until they have returned all of theirs.
+    async fn await_turn(
+        &mut self,
+        parsed: &ParsedRequest,
+        lease: &mut Option<Lease>,
+    ) -> Result<OwnedSemaphorePermit, CloseReason> {
+        let is_produce = parsed.api == ApiKey::Produce as i16;
+        let ends_writes = std::mem::replace(&mut self.follows_produce, is_produce) && !is_produce;
+        let RequestLoop { rt, context, peer, class, ref budget, ref queue, .. } = *self;
+        let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { u32::from(is_produce) };
+        let kib = pending_kib(parsed.retained_bytes()).max(least);
+        let all = if ends_writes { PENDING_KIB_MAX } else { kib };
+        // Try the semaphore first: polling the other branches registers in wait lists that all connections
+        // share.
+        let mut permit = tokio::select! { biased;
+            permit = budget.clone().acquire_many_owned(all) => permit.expect("the semaphore is never closed"),
+            () = context.closing() => return Err(CloseReason::Closing),
+            () = queue.closed() => return Err(CloseReason::Unwritable),
+            never = behind_responses(rt, context, peer, class, lease.as_mut()) => match never {},
+        };
+        drop(permit.split((all - kib) as usize));
+        lease.iter_mut().for_each(Lease::resume);
+        Ok(permit)
+    }
+
     /// Reserves memory for one request, applies it, and queues its outcome. `lease` is that of the frame.
     async fn apply(
-        &self,
+        &mut self,
         connection: &mut ConnectionState,
         login: Option<&Login>,
         frame: Bytes,
         mut lease: Option<Lease>,
         arrived: Instant,
     ) -> Result<(), CloseReason> {
-        let RequestLoop { rt, context, listener_type, peer, class, ref budget, ref queue, .. } = *self;
         let parsed = handlers::parse(frame).map_err(CloseReason::Malformed)?;
         parsed.count(&connection.stats, connection.is_follower, arrived);
-        connection.wait_for_turn(parsed.api).await;
-        let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
         let mut pending_bytes = parsed.retained_bytes();
-        let kib = pending_kib(pending_bytes).max(least);
-        // Try the semaphore first: polling the other branches registers in wait lists that all connections
-        // share.
-        let mut permit = tokio::select! { biased;
-            permit = budget.clone().acquire_many_owned(kib) => permit.expect("the semaphore is never closed"),
-            () = context.closing() => return Err(CloseReason::Closing),
-            () = queue.closed() => return Err(CloseReason::Unwritable),
-            never = behind_responses(rt, context, peer, class, lease.as_mut()) => match never {},
-        };
-        lease.iter_mut().for_each(Lease::resume);
+        let mut permit = self.await_turn(&parsed, &mut lease).await?;
+        let RequestLoop { rt, context, listener_type, peer, ref budget, ref queue, .. } = *self;
         // Reserve before decoding, which may need many times the frame's length. The reservation is held
         // until the request has been applied; by then its bytes are in a log or freed.
         connection.memory = tokio::select! { biased;
@@ -241,7 +259,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
             is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
         // A response that is longer than its request takes the difference, so that the connection is not read
         // meanwhile.
-        let more = pending_kib(pending_bytes).saturating_sub(kib);
+        let more = pending_kib(pending_bytes).saturating_sub(permit.num_permits() as u32);
         if more > 0 {
             // If the responder ends, it drops the queue and with it all other permits.
             let more = budget.clone().acquire_many_owned(more).await;

@@ -68,8 +68,7 @@ use validation::{RulesCache, Validator};
 pub struct ProduceState {
     rules: RulesCache,
     unknown_topics: UnknownTopics,
-    /// Any other kind of request waits for these.
-    pub(crate) unapplied: Unapplied,
+    unapplied: Unapplied,
     /// The connection's recent acks=0 writes.
     pub(crate) own_writes: OwnWrites,
 }

@@ -14,7 +14,7 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 pub(super) type Applied = oneshot::Receiver<Duration>;
 
 #[derive(Default)]
-pub(crate) struct Unapplied {
+pub(super) struct Unapplied {
     /// Oldest first, each request with its length. Size limit: `Limits::unapplied_produce_bytes`.
     requests: VecDeque<(Vec<Applied>, usize)>,
     bytes: usize,
@@ -49,7 +49,7 @@ impl Unapplied {
     }
 
     /// Waits until all are applied.
-    pub(crate) async fn wait(&mut self) {
+    pub(super) async fn wait(&mut self) {
         self.wait_until(0).await;
     }
 
