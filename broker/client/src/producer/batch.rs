@@ -7,9 +7,9 @@
 use super::record::Record;
 use bytes::{Bytes, BytesMut};
 use model::time::Instant;
-use model::{LeaderEpoch, ProducerId, Timestamp};
+use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use protocol::ErrorCode;
-use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN};
+use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, records_capped};
 
 /// A producer ID and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub(super) enum BatchState {
 /// A batch of records for one partition.
 #[derive(Debug)]
 pub(super) struct Batch {
-    /// The batch ID, which increases in submission order.
+    /// The batch ID, which increases in submission order. The parts of a split batch share it.
     pub(super) id: u64,
     pub(super) state: BatchState,
     /// The base sequence, or `None` until one is assigned.
@@ -142,6 +142,27 @@ impl Batch {
             }
         }
         batch.clone()
+    }
+
+    /// Moves the second half of the records to a new batch. The records keep their sequence numbers.
+    pub(super) fn split_off(&mut self, compression: Compression, transactional: bool) -> Batch {
+        let all = records_capped(&self.bytes(None), usize::MAX);
+        let kept = self.tickets.len() / 2;
+        let empty = || Batch::new(self.id, compression, transactional, self.created);
+        let mut halves = [empty(), empty()];
+        for (index, record) in all.enumerate() {
+            let mut record = record.expect("the batch was built locally");
+            let Body::Open(builder) = &mut halves[usize::from(index >= kept)].body else {
+                unreachable!("new")
+            };
+            record.offset = Offset(builder.len() as i64);
+            builder.push_record(&record);
+        }
+        let [first, second] = halves;
+        let charge = self.charge / 2;
+        (self.body, self.charge) = (first.body, self.charge - charge);
+        let sequence = self.sequence.map(|base| base.wrapping_add(kept as i32) & i32::MAX);
+        Batch { state: self.state, sequence, charge, tickets: self.tickets.split_off(kept), ..second }
     }
 
     pub(super) fn is_in_flight(&self) -> bool {

@@ -193,6 +193,26 @@ fn fatal_error_resends_later_batches_in_new_epoch() {
 }
 
 #[test]
+fn batch_that_is_too_large_is_split_and_keeps_its_place() {
+    let mut fixture = Fixture::established();
+    fixture.core.config.batch_bytes = 10_000;
+    let mut tickets: Vec<u64> = (0..3).map(|_| fixture.push(0)).collect();
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1)]);
+    tickets.push(fixture.push(0));
+    assert_eq!(sequences(&fixture.send_to(1)), [(0, 4)]);
+    fixture.reject(1, 0, ErrorCode::MessageTooLarge);
+    fixture.reject(2, 0, ErrorCode::OutOfOrderSequenceNumber);
+    fixture.now_ms += 1000;
+    for (request, sequence) in [(3, 1), (4, 2), (5, 4)] {
+        assert_eq!(sequences(&fixture.send_to(1)), [(0, sequence)]);
+        fixture.respond(request, 0, Attempt::Acknowledged { base: Some(sequence.into()) });
+    }
+    let offsets = tickets.iter().map(|ticket| fixture.outcomes[ticket].clone().unwrap().offset);
+    assert_eq!(Vec::from_iter(offsets), [1, 2, 3, 4].map(Some));
+    assert_eq!(fixture.core.charge(), 0);
+}
+
+#[test]
 fn possibly_written_batch_is_not_resent_in_new_epoch() {
     let mut fixture = Fixture::established();
     let (lost, behind) = (fixture.push(0), fixture.push(0));

@@ -13,7 +13,8 @@
 //! broker accepts only consecutive sequences within a producer epoch, and deduplicates the last five batches.
 //! Therefore:
 //!
-//! * No batch overtakes one that is backing off, and `sent` holds at most five.
+//! * No batch overtakes one that is backing off, and at most five may be in the log unacknowledged.
+//! * A batch that is too large for the topic is split in its place, and its halves are retried in turn.
 //! * If a later batch is acknowledged, the earlier ones were appended too, which their next attempts will
 //!   confirm.
 //! * An abandoned batch may leave a sequence *gap*, so no new batch is sent. Later batches are retried, and
@@ -332,6 +333,14 @@ impl PartitionQueue {
         context: QueueContext<'_>,
         outcomes: &mut Vec<RecordOutcome>,
     ) {
+        let batch = &mut self.sent[at];
+        let is_too_large = matches!(code, ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge);
+        if is_too_large && batch.tickets.len() > 1 && !batch.maybe_written {
+            let BatchState::InFlight { epoch, .. } = batch.state else { unreachable!("it was in flight") };
+            batch.state = BatchState::BackingOff { not_before: context.now, epoch };
+            let second = batch.split_off(context.config.compression, self.transactional);
+            return self.sent.insert(at + 1, second);
+        }
         match classify(code) {
             ErrorClass::Duplicate => self.on_acknowledged(at, None, outcomes),
             ErrorClass::Retriable { maybe_written } => {
@@ -440,7 +449,11 @@ impl PartitionQueue {
     }
 
     fn assert_invariants(&self, config: &ProducerConfig) {
-        assert!(self.sent.len() <= config.in_flight_max, "more sent batches than a broker can deduplicate");
+        let unconfirmed = self.sent.iter().filter(|batch| batch.is_in_flight() || batch.maybe_written);
+        assert!(
+            unconfirmed.count() <= config.in_flight_max,
+            "more sent batches than a broker can deduplicate"
+        );
         let ids = self.sent.iter().chain(&self.waiting).map(|batch| batch.id);
         assert!(ids.is_sorted(), "batches are in submission order");
         if config.idempotent {
