@@ -120,7 +120,8 @@ impl JsonReader {
     }
 
     fn record(&self, source: &str, converter: &Converter) -> Result<Record, ImportError> {
-        let json = syntax::compact(source).map_err(|error| self.locate(source, error))?;
+        let json = syntax::compact_envelope(source, self.envelope.into());
+        let json = json.map_err(|error| self.locate(source, error))?;
         let line = self.cursor.position.line;
         let draft = match self.envelope {
             true => envelope::parse(line, &json).map_err(|cause| cause.at(self.cursor.position))?,

@@ -33,8 +33,9 @@ fn invalid_json_is_rejected_with_line_column_and_cause() {
         ("[1]\n[2]", "line 2, column 1: invalid JSON: text follows the array"),
         ("{\"a\":\"x\n{}", "line 1, column 8: invalid JSON: the text ends inside a string"),
         ("{\"a\":1,\r\"\\u0061\":2}", "line 2, column 1: the object has the key \"a\" twice"),
+        ("{\"a\":\"b\tc\"}", "line 1, column 8: invalid JSON: control character"),
         ("{\"a\":007}", "line 1, column 7: invalid JSON: invalid number"),
-        ("\"\\ud800\"", "line 1, column 1: invalid JSON"),
+        ("\"\\ud800\"", "line 1, column 1: invalid JSON: the string has half of a surrogate pair"),
         ("{\0\"\0", "line 1, column 2: found a NUL"),
         (
             &format!("{{\"a\":1\n{}", "{}\n".repeat(200)),
@@ -100,4 +101,11 @@ fn an_envelope_has_only_known_members_and_cannot_bypass_the_schema() {
     let file =
         br#"{"headers":[{"key":"__value_schema_id","value":"old"},{"key":"a","value":null}],"value":"x"}"#;
     assert_eq!(Importer::read_all(Json, options, file).unwrap()[0].headers, [("a".to_owned(), None)]);
+}
+
+#[test]
+fn an_envelope_does_not_count_as_a_level_of_its_value() {
+    let (options, value) =
+        (ImportOptions { envelope: true, ..ImportOptions::default() }, "[".repeat(100) + &"]".repeat(100));
+    assert_eq!(values(JsonLines, &options, format!("{{\"value\":{value}}}")), [value]);
 }

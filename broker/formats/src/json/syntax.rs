@@ -44,6 +44,11 @@ pub(crate) fn ends_scalar(byte: u8) -> bool {
 
 /// Checks one JSON value, and returns it without white space and with only the necessary escapes.
 pub(crate) fn compact(text: &str) -> Result<String, SyntaxError> {
+    compact_envelope(text, 0)
+}
+
+/// As [`compact`], where the outer `levels` do not count towards the limit on nesting.
+pub(crate) fn compact_envelope(text: &str, levels: usize) -> Result<String, SyntaxError> {
     serde_json::from_str::<IgnoredAny>(text).map_err(|error| located(text, &error))?;
     // `out` is the result for `text[..copied]`, and the text from there to `end` needs no change.
     let (mut out, mut copied, mut end) = (String::with_capacity(text.len()), 0, 0);
@@ -58,15 +63,15 @@ pub(crate) fn compact(text: &str) -> Result<String, SyntaxError> {
         }
         match first {
             b'"' if has_escapes && text[start..end].contains('\\') => {
-                let token = &text[start..end];
-                let string: String =
-                    serde_json::from_str(token).map_err(|error| (start, located(token, &error).1))?;
+                // The first pass has found all other errors.
+                let unpaired = |_| (start, Cause::Json("the string has half of a surrogate pair".to_owned()));
+                let string: String = serde_json::from_str(&text[start..end]).map_err(unpaired)?;
                 last_string = (quote(&string).into(), start);
                 out.extend([&text[std::mem::replace(&mut copied, end)..start], &last_string.0]);
             }
             b'"' => last_string = (text[start..end].into(), start),
             b':' => keys.push(std::mem::take(&mut last_string)),
-            b'{' | b'[' if open.len() == MAX_VALUE_DEPTH => {
+            b'{' | b'[' if open.len() == MAX_VALUE_DEPTH + levels => {
                 return Err((start, Cause::TooDeep(MAX_VALUE_DEPTH)));
             }
             b'{' | b'[' => open.push(keys.len()),
@@ -97,6 +102,8 @@ fn located(text: &str, error: &serde_json::Error) -> SyntaxError {
         text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
     let offset = if error.is_eof() { text.len() } else { (line_start + error.column()).saturating_sub(1) };
     let message = error.to_string();
+    // The parser stops before a control character, and after any other byte.
+    let offset = offset + usize::from(message.starts_with("control character"));
     let message = message.rsplit_once(" at line ").map_or(message.as_str(), |(message, _)| message);
     let message = match text.split_at_checked(offset).and_then(|(before, rest)| usual_mistake(before, rest)) {
         Some(mistake) => mistake.to_owned(),

@@ -174,7 +174,7 @@ impl Supervisor {
         let why = format!("node {id} exited ({status})");
         let is_expected = was_killed || node.is_exit_requested && status.success();
         node.failure = (!is_expected).then(|| why.clone());
-        if self.stopping {
+        if self.stopping || self.was_ready && self.is_finished() {
             warn!("{why}");
         } else if self.was_ready {
             let is_default = self.layout.data == Path::new(LOCAL_DATA);

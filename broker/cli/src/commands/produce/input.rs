@@ -109,7 +109,8 @@ impl<'a> Input<'a> {
                         Err(why) => Item::Invalid(format!("line {}: {why}", self.line)),
                     },
                     Err(length) => Item::TooLong(format!(
-                        "it has {length} bytes, but the limit is {bytes_max}: raise the topic's max.message.bytes"
+                        "it has {length} bytes, but the limit is {bytes_max}: \
+                         raise the topic's max.message.bytes above the line's length"
                     )),
                 })
             }),

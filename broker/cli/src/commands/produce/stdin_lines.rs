@@ -39,24 +39,31 @@ pub type Line = Result<Vec<u8>, usize>;
 pub struct Lines {
     /// Groups of lines, each with its share of the memory budget. They end after the first error.
     pub groups: mpsc::Receiver<io::Result<(Vec<Line>, Reservation)>>,
-    read: Arc<AtomicU64>,
+    /// The number of lines of which the thread has read a byte.
+    begun: Arc<AtomicU64>,
 }
 
 /// Starts a thread that reads standard input, in groups of at most `group_lines_max` lines.
 pub fn read(format: Format, group_lines_max: usize) -> Lines {
     let mut reader = Reader::new(BufReader::with_capacity(READ_BYTES, io::stdin()), format);
-    Lines::start(BUDGET_BYTES, std::iter::from_fn(move || reader.next_group(group_lines_max).transpose()))
+    Lines::start(
+        reader.begun.clone(),
+        std::iter::from_fn(move || reader.next_group(group_lines_max).transpose()),
+    )
 }
 
 /// Starts a thread that reads all of standard input as one line, with every byte kept.
 pub fn read_whole(bytes_max: usize) -> Lines {
+    let begun = Arc::new(AtomicU64::new(0));
+    let counted = begun.clone();
     let read = move || {
         let (mut input, mut bytes) = (io::stdin().lock(), Vec::new());
+        counted.store(u64::from(!input.fill_buf()?.is_empty()), Ordering::Relaxed);
         (&mut input).take(bytes_max as u64).read_to_end(&mut bytes)?;
         let excess = io::copy(&mut input, &mut io::sink())? as usize;
         Ok(vec![if excess == 0 { Ok(bytes) } else { Err(bytes_max + excess) }])
     };
-    Lines::start(BUDGET_BYTES, std::iter::once_with(read))
+    Lines::start(begun, std::iter::once_with(read))
 }
 
 /// A new memory budget, as a function that blocks until it can reserve that many bytes.
@@ -67,16 +74,14 @@ pub fn budget_of(bytes: usize) -> impl Fn(usize) -> Reservation {
 
 impl Lines {
     fn start(
-        budget_bytes: usize,
+        begun: Arc<AtomicU64>,
         input: impl Iterator<Item = io::Result<Vec<Line>>> + Send + 'static,
     ) -> Lines {
         let (sender, groups) = mpsc::channel(GROUPS_MAX);
-        let lines = Lines { groups, read: Arc::default() };
-        let (read, reserve) = (lines.read.clone(), budget_of(budget_bytes));
+        let reserve = budget_of(BUDGET_BYTES);
         std::thread::spawn(move || {
             for group in input {
                 let group = group.map(|lines| {
-                    read.fetch_add(lines.len() as u64, Ordering::Relaxed);
                     let memory = |line: &Line| LINE_OVERHEAD + line.as_ref().map_or(0, Vec::capacity);
                     let reservation = reserve(lines.iter().map(memory).sum());
                     (lines, reservation)
@@ -87,12 +92,12 @@ impl Lines {
                 }
             }
         });
-        lines
+        Lines { groups, begun }
     }
 
     /// The message about the lines from number `first` on that were read, but not sent because of a signal.
     pub fn unsent_message(&self, first: u64) -> Option<String> {
-        let count = (self.read.load(Ordering::Relaxed) + 1).saturating_sub(first);
+        let count = (self.begun.load(Ordering::Relaxed) + 1).saturating_sub(first);
         // The reader's buffer may hold more, hence "at least".
         (count > 0)
             .then(|| format!("stopped before line {first}: at least {count} lines were read but not sent"))
@@ -107,11 +112,12 @@ struct Reader<R> {
     at_start: bool,
     /// The last line ended in CR, so an LF that follows belongs to it. The reader does not wait for that LF.
     after_cr: bool,
+    begun: Arc<AtomicU64>,
 }
 
 impl<R: Read> Reader<R> {
     fn new(input: BufReader<R>, format: Format) -> Reader<R> {
-        Reader { input, format, at_start: true, after_cr: false }
+        Reader { input, format, at_start: true, after_cr: false, begun: Arc::default() }
     }
 
     /// The next line, and up to `lines_max` with those that need no further read. `None` at the end.
@@ -140,6 +146,7 @@ impl<R: Read> Reader<R> {
                 self.input.consume(1);
                 continue;
             }
+            self.begun.fetch_add(u64::from(length == 0), Ordering::Relaxed);
             let end = memchr::memchr2(b'\n', if keep_bytes { b'\n' } else { b'\r' }, buffer);
             let part = &buffer[..end.unwrap_or(buffer.len())];
             line.extend_from_slice(&part[..part.len().min(bytes_max - line.len())]);

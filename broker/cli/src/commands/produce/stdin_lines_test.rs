@@ -90,14 +90,12 @@ fn a_group_does_not_wait_for_more_input() {
 }
 
 #[test]
-fn lines_that_wait_for_memory_count_as_read_and_not_sent() {
-    let mut lines = Lines::start(1, [2, 3].into_iter().map(|count| Ok(vec![Ok(vec![]); count])));
-    let first = lines.groups.blocking_recv();
-    while lines.read.load(Ordering::Relaxed) < 5 {
-        std::thread::yield_now();
-    }
-    let message = lines.unsent_message(2).expect("four lines");
-    assert_eq!(message, "stopped before line 2: at least 4 lines were read but not sent");
-    assert_eq!(lines.unsent_message(6), None);
-    drop(first);
+fn a_line_that_is_partly_read_counts_as_not_sent() {
+    let format = Format { keep_bytes: false, bytes_max: 8, needs_line_end: true };
+    let mut reader = Reader::new(BufReader::with_capacity(2, &b"1\r\n\n333\n44"[..]), format);
+    while reader.next_group(3).is_ok() {}
+    let lines = Lines::start(reader.begun, std::iter::empty());
+    let message = lines.unsent_message(3).expect("two lines");
+    assert_eq!(message, "stopped before line 3: at least 2 lines were read but not sent");
+    assert_eq!(lines.unsent_message(5), None);
 }
