@@ -49,7 +49,7 @@ class LossyCluster(Cluster):
         *first, last = self.random.sample(self.nodes, NODES)
         for node in first:
             self.start(node)
-        elect = [first[0].binary, "cluster", "elect-leaders", "--unclean", "-b", f"{HOST}:{first[0].port}"]
+        elect = [str(first[0].binary), "cluster", "elect-leaders", "--unclean", "-b", f"{HOST}:{first[0].port}"]
         self.progress(lambda: subprocess.run(elect, capture_output=True, timeout=TIMEOUT_SECONDS, check=False))
         self.start(last)
         self.settle()
