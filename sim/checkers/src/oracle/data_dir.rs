@@ -115,7 +115,8 @@ pub fn replay(files: &Files, topics: &BTreeMap<String, TopicId>) -> Replay {
             let all = log.segments.iter().flat_map(|segment| segment.batches.iter().zip(&segment.contents));
             let contents =
                 all.filter(|(it, _)| it.base >= log.start).map(|(_, bytes)| bytes.clone()).collect();
-            replay.logs.insert(key, Replayed { start, end, batches, contents });
+            let end_after_repair = end_after_repair(&log, files, &journal);
+            replay.logs.insert(key, Replayed { start, end, end_after_repair, batches, contents });
         }
     }
     replay
@@ -126,6 +127,18 @@ pub fn checkpointed_starts(files: &Files) -> impl Iterator<Item = (PartitionKey,
     checkpoint(files, LOG_STARTS)
         .into_iter()
         .filter_map(|(dir, start)| Some((key(files, &dir)?, Offset(start))))
+}
+
+/// The end of a log whose valid prefix ends within its listed segments. A start does not read those.
+fn end_after_repair(log: &Log<'_>, files: &Files, journal: &Journal) -> Option<LogEnd> {
+    let listed = listed_end(files, log.dir).filter(|listed| *listed > log.end)?;
+    let parts = files.iter().filter_map(|(path, bytes)| {
+        let (dir, stem, base) = segment(path, "")?;
+        (dir == log.dir && base >= listed).then_some((base, stem, bytes))
+    });
+    let mut rest = replay_log(log.dir, parts.collect(), Some(listed));
+    continue_from_journal(&mut rest, files, journal);
+    Some(LogEnd(Offset(rest.end)))
 }
 
 /// Appends the batches that only the journal has, as one more segment.

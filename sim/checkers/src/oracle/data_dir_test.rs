@@ -323,3 +323,16 @@ fn only_compacted_log_may_have_gaps_between_batches() {
     files.insert("__consumer_offsets-0/00000000000000000005.log".into(), Bytes::from(batch(6, 1, 2, 30)));
     assert_eq!(end(&files), 4);
 }
+
+#[test]
+fn a_listed_segment_that_is_cut_short_leaves_the_later_ones_to_a_repair() {
+    let ends = |files: &Files| {
+        let log = replay(files, &BTreeMap::new()).logs.pop_first().unwrap().1;
+        (log.end.0.0, log.end_after_repair.map(|end| end.0.0))
+    };
+    let mut files = valid();
+    files.insert("t-0/00000000000000000000.log".to_owned(), batch(0, 2, 0, 10).into());
+    assert_eq!(ends(&files), (2, None));
+    files.insert("t-0/segment-list.deleted".to_owned(), "0\n1\nsegment 0 4 146 - 0 intact\n".into());
+    assert_eq!(ends(&files), (2, Some(7)));
+}

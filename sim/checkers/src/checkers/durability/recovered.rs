@@ -3,7 +3,8 @@
 //! Before a broker starts, the simulator parses its disk batch by batch, and the `Recovered` event must match
 //! the result. After a clean shutdown, every other file must be consistent with the segments: offset indexes,
 //! time indexes, and epoch and offset checkpoints. Disks that have ignored fsyncs are exempt from the second
-//! check, because each of their files may be arbitrarily stale.
+//! check, because each of their files may be arbitrarily stale. Such a disk can also lose a listed segment,
+//! which then stays in the log until the broker has repaired it.
 //!
 //! A move to another log directory opens the log again. It must then have the offsets that it had before.
 //! If several directories have a log of a replica, the one that the broker opens counts.
@@ -41,7 +42,9 @@ pub struct Replayed {
     pub start: Offset,
     /// One past the last record of the longest valid prefix.
     pub end: LogEnd,
-    /// The batches between them.
+    /// The end of the later segments, if that prefix ends within the segments of the log's segment list.
+    pub end_after_repair: Option<LogEnd>,
+    /// The batches of the prefix.
     pub batches: Vec<Batch>,
     /// The bytes of each.
     pub contents: Vec<Bytes>,
@@ -67,6 +70,8 @@ pub struct Recovered {
     truncations: BTreeMap<(BrokerId, PartitionKey), BTreeSet<Offset>>,
     /// Brokers whose disks have ignored fsyncs.
     lying_disks: BTreeSet<BrokerId>,
+    /// The ends of the logs in which such a disk has lost records of a listed segment.
+    ends_after_repair: BTreeMap<(BrokerId, PartitionKey), LogEnd>,
     /// Replicas whose directories are offline or hang, so that they may begin again in another.
     offline: BTreeSet<(BrokerId, PartitionKey)>,
     /// Replicas whose events may also come from the log of an earlier replica.
@@ -103,6 +108,11 @@ impl Checker for Recovered {
                 self.offline.retain(|(id, _)| id != broker);
                 self.overlapping.retain(|(id, _)| id != broker);
                 self.truncations.retain(|(id, _), _| id != broker);
+                self.ends_after_repair.retain(|(id, _), _| id != broker);
+                let on_lying_disk = logs.iter().filter(|_| self.lying_disks.contains(broker));
+                let ends =
+                    on_lying_disk.filter_map(|(key, log)| Some(((*broker, *key), log.end_after_repair?)));
+                self.ends_after_repair.extend(ends);
                 self.expected.extend(logs.iter().map(|(key, log)| ((*broker, *key), (log.start, log.end))));
             }
             Seen::Event { broker, event: event @ Event::Recovered { .. } } => {
@@ -149,7 +159,8 @@ impl Recovered {
         let Some(expected) = stored.filter(|_| !may_be_new).or(new) else { return };
         // An open log reports no change of its local start offset.
         let is_offloaded = context.is_tiered(partition) && context.conditions.settings.has_several_disks();
-        let expected = (if is_offloaded { start } else { expected.0 }, expected.1);
+        let repaired = self.ends_after_repair.remove(&replica).filter(|repaired| *repaired == end);
+        let expected = (if is_offloaded { start } else { expected.0 }, repaired.unwrap_or(expected.1));
         report.evaluated(OFFSETS);
         if expected != (start, end) {
             report.violation(format!(

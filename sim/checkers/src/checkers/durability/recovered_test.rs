@@ -15,6 +15,7 @@ fn disk(start: i64, end: i64) -> HistoryBuilder {
         Replayed {
             start: Offset(start),
             end: LogEnd(Offset(end)),
+            end_after_repair: None,
             batches: Vec::new(),
             contents: Vec::new(),
         },
