@@ -198,6 +198,15 @@ fn reason_to_pause(layout: &Layout<'_>) -> Option<Notice> {
     })
 }
 
+impl Plan {
+    /// Whether the plan has no moves for balancing only because a broker is absent.
+    pub fn is_paused(&self) -> bool {
+        self.notices
+            .iter()
+            .any(|it| matches!(it, Notice::Offline(_) | Notice::Maintenance(_) | Notice::NotDescribed(_)))
+    }
+}
+
 impl Cluster {
     /// What each broker holds now, in the order of `brokers`. These are the leaders, not the preferred ones.
     pub fn loads(&self) -> Vec<Load> {

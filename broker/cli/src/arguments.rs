@@ -1,8 +1,11 @@
 //! Command-line arguments: the settings file, setting overrides and subcommands.
 
 use crate::commands::admin::acls::Acls;
+use crate::commands::admin::clients::Clients;
 use crate::commands::admin::cluster::Cluster;
 use crate::commands::admin::configs::Configs;
+use crate::commands::admin::connectors::Connectors;
+use crate::commands::admin::doctor::Doctor;
 use crate::commands::admin::groups::Groups;
 use crate::commands::admin::quotas::Quotas;
 use crate::commands::admin::reassign::Reassign;
@@ -143,6 +146,16 @@ pub enum Command {
     /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging
     /// or a disk is full, and 8 if no broker responds.
     Status(Status),
+    /// Check a running cluster against the production checklist, and name the remedy of each finding.
+    ///
+    /// Exits with 1 if it finds a problem or cannot complete a check, and with 0 if it has only advice.
+    Doctor(Doctor),
+    /// Show which clients cause the load, and the metrics that they push.
+    #[command(alias = "client")]
+    Clients(Clients),
+    /// List, pause, resume and restart the connectors of a Kafka Connect cluster.
+    #[command(alias = "connector")]
+    Connectors(Connectors),
     /// Ask one node whether it is alive, ready or caught up, whatever the state of the other nodes.
     ///
     /// Exits with 0 if it is, 1 if it is not, and 8 if the node does not respond.

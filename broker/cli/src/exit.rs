@@ -17,7 +17,7 @@ pub(crate) const INTERRUPTED: u8 = 6;
 /// A reason to exit with a non-zero code.
 #[derive(Debug)]
 pub enum Exit {
-    /// Code 1: `tidemark status` or `tidemark log` found a problem and has already printed it.
+    /// Code 1: `tidemark status`, `doctor` or `log` found a problem and has already printed it.
     Unhealthy,
     /// Code 1: `tidemark schemas check` found the schema incompatible and has already printed why.
     Incompatible,

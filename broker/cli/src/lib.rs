@@ -21,9 +21,9 @@ mod separator;
 mod settings;
 mod signals;
 mod times;
-mod units;
 
 use arguments::{Arguments, Command};
+use client::input::units;
 use commands::{admin, consume, format, local, log_tools, manual, perf, probe, produce, profiles};
 use logging::Logging;
 use model::config::BrokerSettings;
@@ -117,6 +117,9 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         Some(Command::Consume(options)) => consume::run(arguments, options),
         Some(Command::Perf(options)) => perf::run(arguments, options),
         Some(Command::Status(options)) => admin::status::run(arguments, options),
+        Some(Command::Doctor(options)) => admin::doctor::run(arguments, options),
+        Some(Command::Clients(options)) => admin::clients::run(arguments, options),
+        Some(Command::Connectors(options)) => admin::connectors::run(arguments, options),
         Some(Command::Probe(options)) => probe::run(arguments, options),
         Some(Command::Topics(options)) => admin::topics::run(arguments, options),
         Some(Command::Groups(options)) => admin::groups::run(arguments, options),

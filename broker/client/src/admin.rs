@@ -11,15 +11,19 @@
 mod acls;
 mod balancing;
 mod brokers;
+mod clients;
 mod configs;
+mod copy;
 mod dead_letters;
 mod directories;
 mod disks;
+mod doctor;
 mod error;
 mod factors;
 mod group_offsets;
 mod groups;
 mod lag;
+mod losses;
 mod move_blockers;
 mod moves;
 mod partitions;
@@ -43,12 +47,15 @@ pub use acls::AclFilter;
 pub use balancer::{DiskState, copy_headroom};
 pub use balancing::BalanceView;
 pub use brokers::{BrokerDescription, Feature, QuorumDescription, QuorumReplica, ReplicaLog};
+pub use clients::Subscription;
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
+pub use copy::{CopyBound, CopyPosition, CopyRequest, CopySide, CopyStatus, SchemaSource, TopicCopy};
 pub use dead_letters::DEAD_LETTER_TOPIC_CONFIG;
 pub use directories::{
     DirectoryAssignment, DirectoryMove, LogDirDescription, LogDirDescriptions, PerReplica,
 };
 pub use disks::{RepairState, StorageStatus};
+pub use doctor::{Examination, Finding, Severity, passed_checks};
 pub use error::AdminError;
 pub(crate) use error::is_denial;
 pub use factors::{FactorTooHigh, ShortTopic, plan_replication_factor};
@@ -57,6 +64,7 @@ pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,
 };
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag, TotalLag};
+pub use losses::RecordDeletion;
 pub use move_blockers::{Blocker, MoveSample};
 pub use moves::{Moves, may_be_moving};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};

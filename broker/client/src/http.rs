@@ -106,6 +106,15 @@ pub fn basic_authorization(user_info: &str) -> Secret {
     Secret::new(format!("Basic {}", STANDARD.encode(user_info)))
 }
 
+/// `text` without the logins in its URLs, and without the values of its parameters that look like secrets.
+pub fn without_credentials(text: &str) -> String {
+    let secret = r#"(?i)(://)[^/\s]*@|((?:password|pwd|secret|token|signature|sig|credential|key)\w*\s*=\s*)("[^"]*"|'[^']*'|[^\s&;]+)"#;
+    regex_lite::Regex::new(secret)
+        .expect("the pattern is valid")
+        .replace_all(text, "$1$2(hidden)")
+        .into_owned()
+}
+
 impl HttpEndpoint {
     /// The HTTP API on a broker's listener, with the TLS settings of `security`.
     pub fn of_broker(broker: &Endpoint, security: &Security) -> HttpEndpoint {

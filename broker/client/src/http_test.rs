@@ -223,3 +223,11 @@ fn https_goes_through_a_tunnel_and_trusts_the_default_truststore() {
         ));
     });
 }
+
+#[test]
+fn credentials_are_hidden_in_urls_and_parameters() {
+    let text =
+        "at https://ann:p@ss@db/x and jdbc:pg://db/x?user=ann&Password=s3&ssl=true; token = \"a b\" failed";
+    let hidden = "at https://(hidden)db/x and jdbc:pg://db/x?user=ann&Password=(hidden)&ssl=true; token = (hidden) failed";
+    assert_eq!(without_credentials(text), hidden);
+}

@@ -22,6 +22,7 @@ pub mod admin;
 mod backoff;
 mod broker_rotation;
 mod cluster;
+pub mod connect;
 mod connection;
 pub mod consumer;
 mod coordinator;
@@ -33,6 +34,7 @@ pub mod http;
 #[cfg(test)]
 #[path = "http_fixture_test.rs"]
 mod http_fixture;
+pub mod input;
 mod link;
 mod metadata;
 #[cfg(test)]
@@ -56,6 +58,7 @@ pub use connection::{Connection, Pending, RawConnection, attempt_deadline};
 pub use endpoint::{Endpoint, EndpointError};
 pub use environment::{Abort, ClientRuntime, Environment, ToClientRuntime};
 pub use error::{CallError, ConnectError, Ending};
+pub use inspection;
 pub use link::{Link, LinkError, SecuredLinkError};
 pub use metadata::{Freshness, Leader, Metadata, TOPICS_MAX, Topic};
 pub use security::{AuthenticationError, Lookup, OpenError, Security, SecurityConfigError};

@@ -8,19 +8,18 @@ import "./live.js";
 const COPIED_MS = 1500;
 
 /**
- * Copies the text of the element that a button's `data-copy` selects.
+ * Copies the percent-encoded text in a button's `data-copy`. A page without TLS has no `navigator.clipboard`.
  * @param {HTMLElement} button
  */
-async function copy(button) {
-  const source = document.querySelector(button.dataset.copy ?? "");
-  if (!source) return;
-  try {
-    await navigator.clipboard.writeText(source.textContent ?? "");
-  } catch {
-    // A page without TLS has no clipboard, except on localhost. The user can copy the selection.
-    getSelection()?.selectAllChildren(source);
-    return;
-  }
+function copy(button) {
+  const write = (/** @type {ClipboardEvent} */ event) => {
+    event.clipboardData?.setData("text/plain", decodeURIComponent(button.dataset.copy ?? ""));
+    event.preventDefault();
+  };
+  document.addEventListener("copy", write);
+  const isCopied = document.execCommand("copy");
+  document.removeEventListener("copy", write);
+  if (!isCopied) return;
   button.dataset.label ??= button.textContent ?? "";
   button.textContent = "Copied";
   setTimeout(() => (button.textContent = button.dataset.label ?? ""), COPIED_MS);
@@ -38,9 +37,18 @@ function markScrollable() {
 document.addEventListener("click", ({ target }) => {
   if (!(target instanceof Element)) return;
   const button = target.closest("[data-copy]");
-  if (button instanceof HTMLElement) void copy(button);
+  if (button instanceof HTMLElement) copy(button);
   if (target.closest("[data-back]")) history.back();
 });
+
+// A form that changes something is sent once. A page that the browser restores may send it again.
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (!(form instanceof HTMLFormElement) || form.method !== "post") return;
+  if (form.ariaBusy === "true") event.preventDefault();
+  form.ariaBusy = "true";
+});
+addEventListener("pageshow", () => document.querySelectorAll("form[aria-busy]").forEach((form) => (form.ariaBusy = null)));
 
 document.addEventListener("change", ({ target }) => {
   const isField = target instanceof HTMLSelectElement || target instanceof HTMLInputElement;

@@ -1,8 +1,11 @@
 // @ts-check
-// Refreshes the content of a page whose `main` has `data-live`, while the page is visible.
+// Refreshes the content of a page whose `main` has `data-live`, while the page is visible, and shows its age.
 
 const INTERVAL_MS = 5000;
 const TIMEOUT_MS = 15000;
+const AGE_INTERVAL_MS = 1000;
+
+let loadedAt = Date.now();
 
 /**
  * Whether a refresh would take away the user's focus, selection, input or open details.
@@ -15,6 +18,14 @@ function isInUse(main) {
   );
   const isReading = main.querySelector("details[open], .cursor") !== null || getSelection()?.type === "Range";
   return hasFocus || hasInput || isReading;
+}
+
+/** @param {HTMLElement} main */
+function showAge(main) {
+  const seconds = Math.round((Date.now() - loadedAt) / 1000);
+  const age = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
+  const label = main.querySelector(".age");
+  if (label) label.textContent = `Updated ${age} ago${isInUse(main) ? ", paused while you use the page" : ""}`;
 }
 
 /**
@@ -40,6 +51,8 @@ function replace(main, fresh) {
   const positions = [...main.querySelectorAll(".scroll")].map((table) => table.scrollLeft);
   if (flash && !fresh.querySelector(".flash")) (fresh.querySelector(".tabs") ?? fresh.querySelector(".heading"))?.after(flash);
   main.replaceChildren(...fresh.childNodes);
+  loadedAt = Date.now();
+  showAge(main);
   main.querySelectorAll(".scroll").forEach((table, index) => (table.scrollLeft = positions[index] ?? 0));
   document.dispatchEvent(new Event("refreshed"));
 }
@@ -52,7 +65,8 @@ async function refresh(main) {
     if (response.redirected) return location.reload();
     const fresh = new DOMParser().parseFromString(await response.text(), "text/html").querySelector("main");
     if (!response.ok || !fresh) markStale(main, fresh?.querySelector("[role=alert]")?.textContent ?? "");
-    else if (!isInUse(main)) replace(main, fresh);
+    else if (isInUse(main)) main.querySelector(".stale")?.remove();
+    else replace(main, fresh);
   } catch {
     markStale(main, "The node does not respond.");
   }
@@ -62,11 +76,15 @@ async function refresh(main) {
 async function keepCurrent(main) {
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
-    if (!document.hidden && !isInUse(main)) await refresh(main);
+    if (!document.hidden) await refresh(main);
   }
 }
 
 const main = document.querySelector("main");
-if (main && "live" in main.dataset) void keepCurrent(main);
+if (main && "live" in main.dataset) {
+  showAge(main);
+  setInterval(() => showAge(main), AGE_INTERVAL_MS);
+  void keepCurrent(main);
+}
 
 export {};

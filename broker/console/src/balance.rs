@@ -1,11 +1,12 @@
 //! The page of the balancer: each broker's load, the running moves with their reasons, and the plan.
 
+use crate::brokers::{self, Badge, ONLINE};
 use crate::partial;
 use crate::prelude::*;
-use balancer::{Broker, Intent, Load, Presence, Reason, Scope};
+use balancer::{Broker, Load, Presence, Reason, Scope};
 use client::admin::BalanceView;
 
-const PAGE: &str = "/console/balance";
+pub(crate) const PAGE: &str = "/console/balance";
 const RUN: &str = "/console/balance/run";
 const CANCEL: &str = "/console/balance/cancel";
 /// The obstacles that the page lists. `tidemark cluster balance --output json` has all.
@@ -24,12 +25,15 @@ struct Balance {
     /// The planned moves of each reason, and their bytes.
     planned: Vec<(&'static str, usize, u64)>,
     obstacles: Vec<String>,
+    /// Whether there is no plan for balancing until a broker returns.
+    is_paused: bool,
 }
 
 struct BrokerRow {
     id: i32,
-    /// A badge's text and tone.
-    state: (&'static str, &'static str),
+    state: Badge,
+    /// Whether the broker has reported the sizes of its logs.
+    is_measured: bool,
     now: Load,
     planned: Load,
 }
@@ -58,6 +62,7 @@ async fn show(cx: Context) -> Result<Page> {
     let content = partial::compute(&cx, move || Balance::of(&view)).await;
     let page = Page::new("Balance", &content).live();
     let page = match (is_enabled, runs_once) {
+        (_, true) if content.is_paused => page.badge("Run waits", "warn").danger("Cancel", CANCEL),
         (_, true) => page.badge("Running", "info").danger("Cancel", CANCEL),
         (true, _) => page.badge("Balancer on", "ok"),
         _ if content.planned.is_empty() => page.badge("Balancer off", ""),
@@ -108,7 +113,16 @@ impl Balance {
         let loads = cluster.brokers.iter().zip(cluster.loads()).zip(&plan.loads);
         let row = |((broker, now), planned): ((&Broker, Load), &Load)| BrokerRow {
             id: broker.id,
-            state: state(broker),
+            state: match broker.presence {
+                Presence::Lost => ("Lost", "bad"),
+                it => brokers::state(
+                    broker.id,
+                    it == Presence::Offline,
+                    broker.directories.is_empty(),
+                    &view.state,
+                ),
+            },
+            is_measured: !broker.directories.is_empty(),
             now,
             planned: *planned,
         };
@@ -131,6 +145,7 @@ impl Balance {
             bytes_max: brokers.iter().map(|row| row.now.bytes).max().unwrap_or(0).max(1),
             deviations: [percent(|row| row.now.bytes), percent(|row| row.now.leaders)],
             throttle: view.throttle,
+            is_paused: plan.is_paused(),
             running: running.collect(),
             planned: planned.filter(|(_, moves, _)| *moves > 0).collect(),
             obstacles: plan
@@ -142,17 +157,5 @@ impl Balance {
                 .collect(),
             brokers,
         }
-    }
-}
-
-const ONLINE: (&str, &str) = ("Online", "ok");
-
-fn state(broker: &Broker) -> (&'static str, &'static str) {
-    match (broker.intent, broker.presence) {
-        (Intent::Decommission, _) => ("Decommissioned", "warn"),
-        (Intent::Maintenance, _) => ("Maintenance", "warn"),
-        (Intent::Serve, Presence::Online) => ONLINE,
-        (Intent::Serve, Presence::Offline) => ("Offline", "bad"),
-        (Intent::Serve, Presence::Lost) => ("Lost", "bad"),
     }
 }

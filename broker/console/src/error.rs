@@ -78,6 +78,9 @@ impl From<http::ApiError> for PageError {
 
 impl From<AdminError> for PageError {
     fn from(error: AdminError) -> PageError {
+        if let Some(advice) = error.uncertainty() {
+            return PageError::unavailable(format!("The request failed ({error}): {advice}."));
+        }
         match error {
             AdminError::Refused { code, words } => PageError::kafka(code, words),
             AdminError::Failed(cause @ client::CallError::Encode(_)) => PageError::bad_request(cause),
@@ -88,7 +91,14 @@ impl From<AdminError> for PageError {
 
 impl From<registry::Error> for PageError {
     fn from(error: registry::Error) -> PageError {
-        PageError::new(StatusCode::from_u16(error.status()).unwrap_or(StatusCode::BAD_REQUEST), error)
+        let status = StatusCode::from_u16(error.status()).unwrap_or(StatusCode::BAD_REQUEST);
+        match error {
+            registry::Error::Incompatible(subject, reasons) => {
+                let faults = schema::readable_faults(&reasons).join(" ");
+                PageError::new(status, format!("The schema is incompatible with subject {subject}. {faults}"))
+            }
+            error => PageError::new(status, error),
+        }
     }
 }
 

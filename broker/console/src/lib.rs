@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `dispatch` | the path of a request: checks, login, route, layout, security headers |
 //! | `login` | the login form and its sessions |
-//! | `context`, `extract`, `error`, `url` | the arguments and errors of handlers, and links between pages |
+//! | `context`, `extract`, `error`, `once`, `url` | the arguments and errors of handlers, repeated forms, and links between pages |
 //! | `ui` | the layout and the components: paging, confirmations, charts, formatting, escaping |
 //! | `assets` | the styles and scripts in `assets/`, which the binary contains |
 //! | all others | the pages, with their HTML in `templates/` |
@@ -15,15 +15,20 @@
 mod assets;
 mod balance;
 mod brokers;
+mod clients;
+mod connectors;
 mod context;
 mod cookie;
+mod copies;
 mod diagnosis;
 mod dispatch;
+mod doctor;
 mod error;
 mod extract;
 mod groups;
 mod json_text;
 mod login;
+mod once;
 mod overview;
 mod partial;
 mod prelude;

@@ -58,6 +58,11 @@ pub(crate) async fn moves(cx: &Context, topics: &[MetadataResponseTopic]) -> Res
     Ok(Moves::new(optional(cx, admin.reassignments()).await.unwrap_or_default()))
 }
 
+/// The operator's requests to the balancer. There are none for a principal that may not read them.
+pub(crate) async fn requests(cx: &Context) -> Result<balancer::State> {
+    Ok(optional(cx, admin(cx).await?.balancer_state()).await.unwrap_or_default())
+}
+
 /// Warns that the page lacks the `missing` of the brokers that have failed.
 pub(crate) fn warn<'a>(
     page: Page,

@@ -68,6 +68,14 @@ impl MockNode {
 }
 
 impl Node for MockNode {
+    fn kafka_connect(&self) -> BoxFuture<'_, Option<Result<client::connect::Connect, String>>> {
+        Box::pin(async { None })
+    }
+
+    fn has_active_controller(&self) -> bool {
+        true
+    }
+
     fn id(&self) -> i32 {
         1
     }

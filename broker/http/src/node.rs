@@ -71,6 +71,12 @@ pub trait Node: Send + Sync + 'static {
     /// The conditions for `/ready`.
     fn readiness(&self) -> Readiness;
 
+    /// Whether the node is in contact with an active controller.
+    fn has_active_controller(&self) -> bool;
+
+    /// The Kafka Connect cluster of `tidemark.connect.url`, if that is set.
+    fn kafka_connect(&self) -> BoxFuture<'_, Option<Result<client::connect::Connect, String>>>;
+
     /// The state of the node's disk and logs, for `/ready`.
     fn storage_health(&self) -> StorageHealth;
 

@@ -95,11 +95,15 @@ impl QuorumMembers {
             }
             false => known,
         };
+        let further = own.iter().flat_map(|own| settings.further_controller_listeners(&own.host)).map(|it| {
+            let (Endpoint { host, port }, protocol) = (it.endpoint, settings.security().protocol(&it.name));
+            NodeEndpoint { name: it.name, host, port, security_protocol: protocol as i16 }
+        });
         let limit = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);
         let local = LocalReplica {
             cluster: meta.cluster.clone(),
             me: ReplicaKey { id: settings.node_id, directory: meta.directory },
-            endpoints: own.into_iter().collect(),
+            endpoints: own.iter().cloned().chain(further).collect(),
             fetch_limits: FetchLimits {
                 log: limit(settings.quorum.fetch_bytes_max),
                 snapshot: limit(settings.quorum.fetch_snapshot_bytes_max),
@@ -114,6 +118,21 @@ impl QuorumMembers {
     pub fn endpoint(&self, id: BrokerId) -> Option<NodeEndpoint> {
         let own = self.local.endpoints.first().filter(|_| id == self.local.me.id);
         own.cloned().or_else(|| self.controllers.load().endpoint(id))
+    }
+
+    /// The address of a node's controller listener `name`, for a client of this node's listener of that name.
+    pub fn endpoint_on(&self, id: BrokerId, name: &str) -> Option<NodeEndpoint> {
+        let controllers = self.controllers.load();
+        if controllers.is_listener(name) {
+            return self.endpoint(id);
+        }
+        let own = self.local.endpoints.iter().find(|own| own.name.eq_ignore_ascii_case(name))?;
+        if id == self.local.me.id {
+            return Some(own.clone());
+        }
+        let voter = controllers.stored_voter(controllers.key(id))?;
+        let stored = voter.endpoints.iter().find(|stored| stored.name.eq_ignore_ascii_case(name))?;
+        Some(NodeEndpoint { host: stored.host.clone(), port: stored.port, ..own.clone() })
     }
 
     /// The addresses of the other voters and of the bootstrap servers.
@@ -131,16 +150,16 @@ impl QuorumMembers {
         controllers.voters().len().max(usize::from(!controllers.are_dynamic())) == 1
     }
 
-    /// This node's entry in the stored voter set, with its current address. `None` if it has no entry.
+    /// This node's entry in the stored voter set, with its current listeners. `None` if it has no entry.
     fn own_voter(&self) -> Option<Voter> {
         let controllers = self.controllers.load();
         let mut voter = controllers.stored_voter(self.local.me)?.clone();
-        for NodeEndpoint { name, host, port, .. } in &self.local.endpoints {
-            let own = VoterEndpoint { name: name.clone(), host: host.clone(), port: *port };
-            match voter.endpoints.iter_mut().find(|stored| stored.name.eq_ignore_ascii_case(name)) {
-                Some(stored) => *stored = own,
-                None => voter.endpoints.push(own),
-            }
+        let own = self.local.endpoints.iter().cloned();
+        let own = Vec::from_iter(own.map(|at| VoterEndpoint { name: at.name, host: at.host, port: at.port }));
+        // Their order has no meaning.
+        let is_same = own.len() == voter.endpoints.len() && own.iter().all(|at| voter.endpoints.contains(at));
+        if !own.is_empty() && !is_same {
+            voter.endpoints = own;
         }
         Some(voter)
     }

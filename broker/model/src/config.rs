@@ -43,6 +43,7 @@ mod security_names;
 mod share;
 mod socket_buffers;
 mod static_configs;
+mod subscription;
 mod subsystems;
 mod throttled;
 mod tiering;
@@ -72,6 +73,7 @@ pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, Secur
 pub use security_names::{broker_entry, listener_entry, shown};
 pub use share::{DeadLetterConfig, ShareGroupConfig, ShareOffsetReset, ShareSettings};
 pub use socket_buffers::SocketBuffers;
+pub use subscription::SubscriptionConfig;
 pub use subsystems::{
     GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
 };

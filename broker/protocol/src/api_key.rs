@@ -13,13 +13,13 @@ use crate::messages::{
     describe_cluster, describe_configs, describe_delegation_token, describe_groups, describe_log_dirs,
     describe_producers, describe_quorum, describe_topic_partitions, describe_transactions,
     describe_user_scram_credentials, elect_leaders, end_quorum_epoch, end_txn, envelope,
-    expire_delegation_token, fetch, fetch_snapshot, find_coordinator, heartbeat, incremental_alter_configs,
-    init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
-    list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
-    offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, streams_group_describe, streams_group_heartbeat,
-    streams_group_topology_description_update, sync_group, txn_offset_commit, unregister_broker,
-    unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
+    expire_delegation_token, fetch, fetch_snapshot, find_coordinator, get_telemetry_subscriptions, heartbeat,
+    incremental_alter_configs, init_producer_id, join_group, leave_group, list_config_resources, list_groups,
+    list_offsets, list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete,
+    offset_fetch, offset_for_leader_epoch, produce, push_telemetry, remove_raft_voter,
+    renew_delegation_token, sasl_authenticate, sasl_handshake, streams_group_describe,
+    streams_group_heartbeat, streams_group_topology_description_update, sync_group, txn_offset_commit,
+    unregister_broker, unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
 };
 use crate::messages::{
     alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
@@ -155,6 +155,10 @@ impl ApiKey {
             ApiKey::StreamsGroupDescribe => streams_group_describe::StreamsGroupDescribeRequest::SCHEMA,
 ApiKey::StreamsGroupTopologyDescriptionUpdate => streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest::SCHEMA,
             ApiKey::ControllerRegistration => controller_registration::ControllerRegistrationRequest::SCHEMA,
+            ApiKey::GetTelemetrySubscriptions => {
+                get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest::SCHEMA
+            }
+            ApiKey::PushTelemetry => push_telemetry::PushTelemetryRequest::SCHEMA,
             ApiKey::AssignReplicasToDirs => assign_replicas_to_dirs::AssignReplicasToDirsRequest::SCHEMA,
             ApiKey::ListConfigResources => list_config_resources::ListConfigResourcesRequest::SCHEMA,
             ApiKey::DescribeTopicPartitions => {
@@ -193,7 +197,6 @@ ApiKey::StreamsGroupTopologyDescriptionUpdate => streams_group_topology_descript
             ApiKey::DeleteShareGroupOffsets => {
                 delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA
             }
-            _ => return None,
         };
         Some(schema.flexible)
     }
@@ -367,6 +370,11 @@ pub fn supported() -> &'static [Supported] {
             ApiKey::ConsumerGroupDescribe,
             consumer_group_describe::ConsumerGroupDescribeRequest::SCHEMA.versions,
         ),
+        Supported::of(
+            ApiKey::GetTelemetrySubscriptions,
+            get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest::SCHEMA.versions,
+        ),
+        Supported::of(ApiKey::PushTelemetry, push_telemetry::PushTelemetryRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::ListConfigResources,
             list_config_resources::ListConfigResourcesRequest::SCHEMA.versions,

@@ -103,7 +103,7 @@ error_codes! {
     TransactionalIdAuthorizationFailed = 53, "Access to the transactional id is denied.";
     SecurityDisabled = 54, "Security is not enabled.";
     OperationNotAttempted = 55, "Another part of the request failed, so this one was not tried.";
-    KafkaStorageError = 56 retriable, "The disk that holds the log is full or has failed.";
+    KafkaStorageError = 56 retriable, "The disk that holds the log is full or has failed, or its object store has.";
     LogDirNotFound = 57, "The broker has no such log directory.";
     SaslAuthenticationFailed = 58, "Authentication failed.";
     UnknownProducerId = 59, "The broker has no state for this producer id.";

@@ -44,8 +44,7 @@ fn produce_is_advertised_from_version_0_and_served_from_version_3() {
     others.for_each(|range| assert_eq!(range.min, range.served_min, "{:?}", range.key));
 }
 
-/// An API without a handler must not be advertised. This matters most for telemetry, which librdkafka would
-/// then try to use.
+/// An API without a handler must not be advertised.
 #[test]
 fn only_apis_with_handlers_are_advertised() {
     let keys: Vec<i16> = supported().iter().map(|range| range.key as i16).collect();
@@ -54,8 +53,8 @@ fn only_apis_with_handlers_are_advertised() {
         [
             0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29,
             30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 57,
-            60, 61, 64, 65, 66, 68, 69, 74, 75, 76, 77, 78, 79, 80, 81, 83, 84, 85, 86, 87, 88, 89, 90, 91,
-            92, 93, 94
+            60, 61, 64, 65, 66, 68, 69, 71, 72, 74, 75, 76, 77, 78, 79, 80, 81, 83, 84, 85, 86, 87, 88, 89,
+            90, 91, 92, 93, 94
         ]
     );
 }

@@ -48,6 +48,8 @@ pub(crate) struct DirIo {
     pub(crate) fsync_results: FsyncResults,
     /// Whether the file system is on another machine, so that even `fstat` and `close` can wait.
     pub(crate) is_remote: bool,
+    /// The type of the file system.
+    pub(crate) file_system: Option<&'static str>,
     /// Whether a read can find out without waiting that its data is not in the page cache.
     pub(crate) can_probe_cache: bool,
     pub(crate) platform: &'static dyn Platform,
@@ -96,6 +98,7 @@ impl DirIo {
             fsyncs: Histogram::default(),
             fsync_results: FsyncResults::default(),
             is_remote: file_system.is_remote,
+            file_system: file_system.name,
             can_probe_cache: file_system.is_local,
             platform,
         })

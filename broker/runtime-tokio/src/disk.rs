@@ -287,6 +287,10 @@ impl Disk for TokioDisk {
         IN_BACKGROUND.scope((), work)
     }
 
+    fn file_system(&self) -> Option<&'static str> {
+        self.io.file_system
+    }
+
     fn set_pacer(&self, pacer: Option<Arc<dyn Pacer>>) {
         self.io.pacing.set(pacer);
     }

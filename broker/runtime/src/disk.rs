@@ -98,6 +98,11 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Sets what decides when the I/O that yields may start. A disk whose calls take no time ignores it.
     fn set_pacer(&self, _pacer: Option<Arc<dyn Pacer>>) {}
 
+    /// The type of the file system, such as `ext4`, if the platform reports it.
+    fn file_system(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Makes all files and names in the tree durable, whichever process wrote them. Returns `false` if the
     /// platform cannot do that in one call, if it would take too long, or if it failed. Nothing is guaranteed
     /// then, and the caller must sync files individually. It does not restore data that an earlier failed

@@ -15,6 +15,7 @@ mod origin;
 mod protobuf;
 mod schema;
 mod tree;
+mod verdict;
 pub mod wire;
 
 pub use budget::BatchBudget;
@@ -23,3 +24,4 @@ pub use field::{Field, FieldType, FieldValue, Temporal};
 pub use format::{Format, JsonForm, UnknownFormat};
 pub use incompatibility::Incompatibility;
 pub use schema::{Dependency, Schema, incompatibilities, inline_avro_references, lenient_incompatibilities};
+pub use verdict::readable_faults;

@@ -1,6 +1,7 @@
 //! A parsed schema of any format.
 
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -17,9 +18,10 @@ use crate::{
 /// A schema that another schema refers to: the name of the reference, and the text.
 pub type Dependency<'a> = (&'a str, &'a str);
 
-/// A parsed schema with its dependencies. It is immutable, and a clone shares it.
+/// A parsed schema with its dependencies. It is immutable, and a clone shares it. The number is the hash of
+/// the dependencies.
 #[derive(Clone)]
-pub struct Schema(Arc<Parsed>);
+pub struct Schema(Arc<Parsed>, u64);
 
 enum Parsed {
     Avro(AvroSchema),
@@ -62,11 +64,19 @@ impl Schema {
         dependencies: &[Dependency<'_>],
     ) -> Result<Schema, ParseError> {
         check_sizes(text, dependencies)?;
-        Ok(Schema(Arc::new(match format {
+        let mut hasher = DefaultHasher::new();
+        dependencies.hash(&mut hasher);
+        let parsed = match format {
             Format::Avro => Parsed::Avro(AvroSchema::parse(text, dependencies, origin)?),
             Format::Json => Parsed::Json(JsonSchema::parse(text, dependencies, origin)?),
             Format::Protobuf => Parsed::Protobuf(ProtobufSchema::parse_from(text, dependencies, origin)?),
-        })))
+        };
+        Ok(Schema(Arc::new(parsed), hasher.finish()))
+    }
+
+    /// Whether both have the same normalized text and the same dependencies.
+    pub fn is_same_as(&self, other: &Schema) -> bool {
+        (self.format(), self.normalized(), self.1) == (other.format(), other.normalized(), other.1)
     }
 
     /// The schema's format.

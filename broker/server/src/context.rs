@@ -9,29 +9,32 @@ use crate::cluster::remote_offsets::EndOffsetLookup;
 use crate::diagnostics::Diagnostics;
 use crate::groups::Coordinators;
 use crate::quotas::Quotas;
-use crate::registry::SchemaRegistry;
+use crate::registry::{Caller, SchemaRegistry};
 use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::security::logins::Logins;
-use crate::security::{Audit, Authorizer};
+use crate::security::{Access, Audit, Authorizer};
 use crate::share::Shares;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
 use crate::support::incidents::Incidents;
 use crate::support::request_memory::{REQUEST_BYTES_MAX, RequestMemory};
+use crate::telemetry::ClientTelemetry;
 use crate::transactions::{AddPartitionsClient, TransactionCoordinators};
 use controller::ClusterImage;
+use http::BoxFuture;
+use inspection::ClusterQuery;
 use kraft::QuorumMembers;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
-use runtime::{DiskMetrics, Event, Loggers, Runtime};
+use runtime::{DiskMetrics, Event, Loggers, Process, Runtime};
 use shard::handle::Shards;
 use shard::remote_reads::RemoteReads;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use storage::log_dirs::LogDirs;
 use sync::{Locked, Snapshot};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce};
@@ -88,6 +91,10 @@ pub struct Context {
     pub diagnostics: Diagnostics,
     /// The object store, if the broker has one.
     pub remote: Option<Arc<dyn RemoteReads>>,
+    /// The metrics that clients push.
+    pub telemetry: ClientTelemetry,
+    /// Set before the listeners accept connections. The HTTP server owns it.
+    pub cluster_queries: SetOnce<Weak<dyn ClusterQueries>>,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
     /// The secured listeners, and what their logins share.
@@ -119,6 +126,12 @@ pub struct Context {
     /// Has no permits, and is closed when connections must end. A `watch` channel would not be deterministic:
     /// it wakes its receivers in an order that tokio's own random generator chooses.
     closing: Semaphore,
+}
+
+/// Collects the results of clients' queries from all nodes.
+pub trait ClusterQueries: Send + Sync {
+    /// The result as JSON. The caller has Describe on the cluster.
+    fn run(&self, caller: Caller, access: Access, query: ClusterQuery) -> BoxFuture<'_, Vec<u8>>;
 }
 
 /// Handles to the tasks that own state.
@@ -194,6 +207,8 @@ impl Context {
         let authorizer = Authorizer::of_node(&settings, security_image, audit.clone());
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
         Context {
+            telemetry: ClientTelemetry::new(settings.telemetry_bytes_max()),
+            cluster_queries: SetOnce::new(),
             settings,
             shards: handles.shards,
             dirs: handles.dirs,
@@ -345,6 +360,16 @@ impl Context {
         self.runtime.disk_metrics()
     }
 
+    /// The process's resource usage, if the runtime measures it.
+    pub fn process(&self) -> Option<Process> {
+        self.runtime.process()
+    }
+
+    /// A random value.
+    pub fn draw(&self) -> u64 {
+        self.runtime.draw()
+    }
+
     /// The process's loggers, if it has any.
     pub fn loggers(&self) -> Option<Arc<dyn Loggers>> {
         self.runtime.loggers()
@@ -395,6 +420,10 @@ pub trait DynRuntime: Send + Sync + 'static {
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
     /// As [`Context::disk_metrics`].
     fn disk_metrics(&self) -> Option<DiskMetrics>;
+    /// As [`Context::process`].
+    fn process(&self) -> Option<Process>;
+    /// A random value.
+    fn draw(&self) -> u64;
     /// The process's loggers, if it has any.
     fn loggers(&self) -> Option<Arc<dyn Loggers>>;
 }
@@ -421,6 +450,14 @@ impl<R: Runtime> DynRuntime for RuntimeAdapter<R> {
 
     fn disk_metrics(&self) -> Option<DiskMetrics> {
         self.0.disk_metrics()
+    }
+
+    fn process(&self) -> Option<Process> {
+        self.0.figures().process
+    }
+
+    fn draw(&self) -> u64 {
+        self.0.draw()
     }
 
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {

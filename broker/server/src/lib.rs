@@ -47,6 +47,7 @@ mod security;
 mod share;
 mod startup_checks;
 mod support;
+mod telemetry;
 mod transactions;
 
 pub use broker::{Broker, Host, Stopped};

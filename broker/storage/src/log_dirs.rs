@@ -31,6 +31,8 @@ pub struct DirHandles {
     pub id: Option<DirectoryId>,
     /// The kernel's boot ID, as far as it concerns this directory.
     pub boot: Option<String>,
+    /// The type of its file system.
+    pub file_system: Option<&'static str>,
     pub failure: LogDirFailure,
     pub space: DiskSpaceMonitor,
     pub stall: DiskStall,
@@ -51,6 +53,7 @@ impl DirHandles {
             )
         };
         DirHandles {
+            file_system: dir.disk.file_system(),
             id,
             boot,
             failure: dir.failure.clone(),

@@ -107,11 +107,13 @@ const LAYERS: &[Layer] = &[
         "tidemark-client",
         &[
             "tidemark-balancer",
+            "tidemark-inspection",
             "tidemark-model",
             "tidemark-protocol",
             "tidemark-records",
             "tidemark-runtime",
             "tidemark-sasl",
+            "tidemark-schema",
             "tidemark-sync",
             "tidemark-tls",
         ],

@@ -33,6 +33,7 @@ const SHARD: &[&str] = &[
 const SERVER: &[&str] = &[
     "support",
     "diagnostics",
+    "telemetry",
     "quotas",
     "remote_tier",
     "cluster",

@@ -87,7 +87,7 @@ impl Bootstrap {
         command: impl FnOnce(TokioRuntime, Target) -> F,
     ) -> Result<(), Exit> {
         run(arguments, |rt| async move {
-            let (target, redaction) = self.target(&rt, arguments, client_id).await?;
+            let (target, redaction) = self.target(&rt, Some(arguments), client_id).await?;
             let security = target.security.clone();
             let done = command(rt, target).await.map_err(|exit| match (exit, security.last_failure()) {
                 (Exit::Client(why), Some(cause)) => Exit::Client(cause.explain(&why)),
@@ -97,10 +97,17 @@ impl Bootstrap {
         })
     }
 
+    /// A second cluster for a command. No option and no variable changes the settings of its profile.
+    pub async fn of_profile(rt: &TokioRuntime, profile: &str, client_id: &str) -> Result<Target, Exit> {
+        let options =
+            Bootstrap { bootstrap_server: None, command_config: None, profile: Some(profile.to_owned()) };
+        Ok(options.target(rt, None, client_id).await?.0)
+    }
+
     async fn target(
         &self,
         rt: &TokioRuntime,
-        arguments: &Arguments,
+        arguments: Option<&Arguments>,
         client_id: &str,
     ) -> Result<(Target, Redaction), Exit> {
         let mut brokers = self.bootstrap_server.clone().map(|Brokers(brokers)| brokers);
@@ -109,7 +116,8 @@ impl Bootstrap {
         let options = ClientOptions {
             file: self.command_config.as_deref(),
             profile: self.profile.as_deref(),
-            properties: &arguments.properties,
+            properties: arguments.map_or(&[], |it| &it.properties),
+            is_second_cluster: arguments.is_none(),
             has_brokers: brokers.is_some(),
         };
         let mut source = BrokerSource::Option;
@@ -179,7 +187,7 @@ fn default_brokers(local: &[String]) -> Vec<Endpoint> {
 }
 
 /// Runs a client command on a new runtime.
-fn run<F: Future<Output = Result<(), Exit>>>(
+pub fn run<F: Future<Output = Result<(), Exit>>>(
     arguments: &Arguments,
     command: impl FnOnce(TokioRuntime) -> F,
 ) -> Result<(), Exit> {
@@ -265,7 +273,7 @@ pub fn admin_error(error: &AdminError) -> Exit {
             )
         }
         _ if error.is_denied() => format!("{error}: an admin can allow it with `tidemark acls add`"),
-        _ => error.to_string(),
+        _ => error.uncertainty().map_or_else(|| error.to_string(), |advice| format!("{error}: {advice}")),
     })
 }
 

@@ -134,7 +134,13 @@ fn create(store: &ProfileStore, new: &Create, properties: &[String]) -> Result<R
     let password =
         supplied_password(new.password_file.as_deref(), new.password_stdin).map_err(Exit::Usage)?;
     let (file, profile) = (new.command_config.as_deref(), new.from.as_deref());
-    let options = ClientOptions { file, profile, properties, has_brokers: new.bootstrap_server.is_some() };
+    let options = ClientOptions {
+        is_second_cluster: false,
+        file,
+        profile,
+        properties,
+        has_brokers: new.bootstrap_server.is_some(),
+    };
     let brokers = new.bootstrap_server.as_ref().map(Brokers::to_string);
     let profile = NewProfile::of(options, brokers, password, store).map_err(Exit::Usage)?;
     profile.warning.iter().for_each(|warning| eprintln_escaped!("{warning}"));

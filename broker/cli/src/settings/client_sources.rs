@@ -47,6 +47,8 @@ pub struct ClientOptions<'a> {
     pub properties: &'a [String],
     /// Whether `--bootstrap-server` is given.
     pub has_brokers: bool,
+    /// Whether only the profile counts, because the variables describe another cluster.
+    pub is_second_cluster: bool,
 }
 
 /// The properties of several sources, in the order of their precedence.
@@ -65,6 +67,10 @@ impl Sources {
         let variable = |name| environment.get(name).map(|value| value.filter(|value| !value.is_empty()));
         let store = || ProfileStore::locate(environment);
         let mut sources = Sources::default();
+        if options.is_second_cluster {
+            sources.add_options(options, store)?;
+            return Ok(sources);
+        }
         let has_option = options.file.is_some() || options.profile.is_some();
         match (variable(FILE_VARIABLE)?, variable(PROFILE_VARIABLE)?) {
             _ if has_option => {}

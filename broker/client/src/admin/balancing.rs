@@ -2,7 +2,7 @@
 
 use super::{
     Admin, AdminError, BrokerDescription, ConfigChange, ConfigEntry, ConfigResource, LogDirDescriptions,
-    Moves, PlanFacts, TopicDescription,
+    Moves, PlanFacts, TopicDescription, TopicPartition,
 };
 use balancer::{
     Broker, Cluster, Directory, DirectoryState, DiskSize, Goal, Partition, Plan, Presence, Reason, Replica,
@@ -145,6 +145,19 @@ impl Admin {
     /// The operator's requests and the running moves. It needs DescribeConfigs on the cluster.
     pub async fn balancer_state(&mut self) -> Result<State, AdminError> {
         Ok(State::of(&overrides(self.describe_configs(&ConfigResource::BrokerDefaults).await?)))
+    }
+
+    /// The partitions that the balancer is moving. It starts such a move again after a cancellation.
+    pub async fn balancer_moves(&mut self) -> Result<BTreeSet<TopicPartition>, AdminError> {
+        let running = self.balancer_state().await?.running;
+        let topics = if running.is_empty() { Vec::new() } else { self.topics().await? };
+        let named = |it: &RunningMove| {
+            Some(TopicPartition::new(
+                &topics.iter().find(|topic| topic.id == it.partition.topic)?.name,
+                it.partition.index.0,
+            ))
+        };
+        Ok(running.iter().filter_map(named).collect_by_insert())
     }
 
     /// Adds brokers to one of the balancer's lists, or removes them. Concurrent calls do not undo each other.

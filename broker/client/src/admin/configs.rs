@@ -5,7 +5,9 @@ use super::{Admin, AdminError, TOPIC_RESOURCE, check};
 use futures_util::future::BoxFuture;
 use model::CollectByInsert;
 use protocol::Request;
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
+};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
@@ -25,17 +27,20 @@ pub enum ConfigResource {
     BrokerLoggers(i32),
     /// A group.
     Group(String),
+    /// A client metrics subscription.
+    Subscription(String),
 }
 
 impl ConfigResource {
     /// Kafka's resource type and name.
-    fn on_wire(&self) -> (i8, String) {
+    pub(super) fn on_wire(&self) -> (i8, String) {
         match self {
             ConfigResource::Topic(name) => (TOPIC_RESOURCE, name.clone()),
             ConfigResource::Broker(id) => (4, id.to_string()),
             ConfigResource::BrokerDefaults => (4, String::new()),
             ConfigResource::BrokerLoggers(id) => (8, id.to_string()),
             ConfigResource::Group(name) => (32, name.clone()),
+            ConfigResource::Subscription(name) => (16, name.clone()),
         }
     }
 
@@ -56,6 +61,7 @@ impl fmt::Display for ConfigResource {
             ConfigResource::BrokerDefaults => f.write_str("the broker defaults"),
             ConfigResource::BrokerLoggers(id) => write!(f, "the loggers of broker {id}"),
             ConfigResource::Group(name) => write!(f, "group {name}"),
+            ConfigResource::Subscription(name) => write!(f, "subscription {name}"),
         }
     }
 }
@@ -77,6 +83,8 @@ pub enum ConfigSource {
     BrokerLogger,
     /// It is set on the group.
     Group,
+    /// It is set on the client metrics subscription.
+    Subscription,
     /// The broker reported a source that this client does not know.
     Unknown,
 }
@@ -90,6 +98,7 @@ impl ConfigSource {
             4 => ConfigSource::Static,
             5 => ConfigSource::Default,
             6 => ConfigSource::BrokerLogger,
+            7 => ConfigSource::Subscription,
             8 => ConfigSource::Group,
             _ => ConfigSource::Unknown,
         }
@@ -105,6 +114,7 @@ impl ConfigSource {
             ConfigSource::Default => "default",
             ConfigSource::BrokerLogger => "logger",
             ConfigSource::Group => "group",
+            ConfigSource::Subscription => "subscription",
             ConfigSource::Unknown => "unknown",
         }
     }
@@ -117,6 +127,8 @@ pub struct ConfigEntry {
     pub name: String,
     /// The value, or `None` if it is unset or sensitive.
     pub value: Option<String>,
+    /// The value of the next lower source, in this config's unit.
+    pub inherited: Option<String>,
     /// The origin of the value.
     pub source: ConfigSource,
     /// Whether a change needs a restart.
@@ -137,6 +149,7 @@ impl ConfigEntry {
                 ConfigResource::BrokerDefaults => ConfigSource::BrokerDefaults,
                 ConfigResource::BrokerLoggers(_) => ConfigSource::BrokerLogger,
                 ConfigResource::Group(_) => ConfigSource::Group,
+                ConfigResource::Subscription(_) => ConfigSource::Subscription,
             }
     }
 }
@@ -187,7 +200,7 @@ impl Admin {
                     resource_name,
                     configuration_keys: None,
                 }],
-                include_synonyms: false,
+                include_synonyms: true,
                 include_documentation: true,
             };
             let response = match resource.broker() {
@@ -197,6 +210,7 @@ impl Admin {
             let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
             check(result.error_code, result.error_message)?;
             let entries = result.configs.into_iter().map(|config| ConfigEntry {
+                inherited: inherited(&config),
                 name: config.name,
                 value: config.value,
                 source: ConfigSource::from_wire(config.config_source),
@@ -300,6 +314,18 @@ impl Admin {
     async fn call_broker<Q: Request>(&mut self, broker: i32, request: Q) -> Result<Q::Response, AdminError> {
         self.call_brokers(vec![(broker, request)]).await.pop().expect("each request has a result")
     }
+}
+
+/// A broker may set a topic's `retention.ms` as `log.retention.hours`.
+fn inherited(config: &DescribeConfigsResourceResult) -> Option<String> {
+    let own = ConfigSource::from_wire(config.config_source) == ConfigSource::Topic;
+    let lower = config.synonyms.get(usize::from(own))?;
+    let factor: i64 = match lower.name.rsplit('.').next()? {
+        "hours" if lower.name != config.name => 3_600_000,
+        "minutes" if lower.name != config.name => 60_000,
+        _ => return lower.value.clone(),
+    };
+    Some(lower.value.as_ref()?.parse::<i64>().ok()?.saturating_mul(factor).to_string())
 }
 
 fn altered(resource: &ConfigResource, changes: &[ConfigChange]) -> AlterConfigsResource {

@@ -135,14 +135,15 @@ impl Admin {
             }
             // A broker that does not respond to DescribeLogDirs already has an error in `live`.
             let brokers = Vec::from_iter(live.iter().filter(|(_, it)| it.is_ok()).map(|(broker, _)| *broker));
-            let requests = brokers.iter().map(|it| (*it, DescribeCorruptLogsRequest::default())).collect();
+            let requests =
+                brokers.iter().map(|it| (*it, DescribeCorruptLogsRequest::of(Vec::new()))).collect();
             let responses = self.call_brokers(requests).await;
             let mut responses = Vec::from_iter(brokers.into_iter().zip(responses));
             status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
             // A broker that is fenced for a full disk may also lack the space for a repair.
             if status.directories.values().any(Result::is_ok) {
                 let (mut fenced, request) =
-                    (self.fenced_endpoints().await, DescribeCorruptLogsRequest::default());
+                    (self.fenced_endpoints().await, DescribeCorruptLogsRequest::of(Vec::new()));
                 fenced.retain(|broker, _| matches!(status.directories.get(broker), Some(Ok(_))));
                 responses.extend(self.call_endpoints(fenced, &request, fenced_timeout).await);
             }

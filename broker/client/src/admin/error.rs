@@ -88,6 +88,28 @@ impl AdminError {
         AdminError::Refused { code: ErrorCode::UnknownServerError, words }
     }
 
+    /// The error for a change that this client has not sent.
+    pub(crate) fn invalid(why: String) -> AdminError {
+        AdminError::Refused { code: ErrorCode::InvalidRequest, words: Some(why) }
+    }
+
+    /// What the user should know and do, if the error leaves open whether a change was made.
+    pub fn uncertainty(&self) -> Option<&'static str> {
+        let is_open = match self {
+            AdminError::Refused { code, .. } => {
+                matches!(code, ErrorCode::RequestTimedOut | ErrorCode::NotController)
+            }
+            AdminError::Failed(error) => {
+                !matches!(error, CallError::Encode(_) | CallError::Unspoken | CallError::Busy)
+            }
+            AdminError::Unreachable(_) => false,
+        };
+        is_open.then_some(
+            "the cluster has not confirmed the request, so a change may or may not have been made. Check that a \
+             majority of the controllers runs, and look for the change before you repeat it",
+        )
+    }
+
     pub(super) fn rejected(code: ErrorCode) -> AdminError {
         AdminError::Refused { code, words: None }
     }

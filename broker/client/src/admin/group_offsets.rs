@@ -1,7 +1,7 @@
 //! Reads, resets and deletes the committed offsets of groups.
 //!
 //! A reset has two steps, so that the user can check it: [`Admin::plan_offset_reset`] changes nothing, and
-//! [`Admin::commit_offsets`] then commits the planned offsets.
+//! [`Admin::reset_offsets`] then commits the planned offsets, unless the group has moved since.
 
 use super::groups::only;
 use super::routing::{Batched, Parsed, by_topic};
@@ -30,8 +30,8 @@ pub struct TopicSelection {
     pub partitions: Option<Vec<i32>>,
 }
 
-/// The position to which a reset moves a group. The result is always within the partition's offsets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The position to which a reset moves a group. Except for `Current`, it is within the partition's offsets.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ResetTarget {
     /// The log start offset.
     Earliest,
@@ -43,6 +43,12 @@ pub enum ResetTarget {
     Timestamp(i64),
     /// The committed offset plus this number.
     ShiftBy(i64),
+    /// The committed offset.
+    Current,
+    /// These offsets, for their partitions.
+    Listed(BTreeMap<TopicPartition, i64>),
+    /// The offsets of this other group, for their partitions.
+    Group(String),
 }
 
 /// The planned reset of one partition.
@@ -52,6 +58,8 @@ pub struct OffsetChange {
     pub partition: TopicPartition,
     /// The committed offset, if there is one.
     pub current: Option<i64>,
+    /// The offset that the target names. The partition may not have it.
+    pub wanted: i64,
     /// The offset to commit.
     pub new: i64,
     /// The partition's offsets at the time of the plan.
@@ -64,7 +72,17 @@ impl Admin {
         &'a mut self,
         groups: &'a [String],
     ) -> BoxFuture<'a, Result<PerGroup<BTreeMap<TopicPartition, i64>>, AdminError>> {
+        self.committed_as(groups, |offset, _| offset)
+    }
+
+    /// Like [`Admin::committed_offsets`], with what `keep` makes of each offset and its metadata.
+    pub(super) fn committed_as<'a, T: Send + 'a>(
+        &'a mut self,
+        groups: &'a [String],
+        keep: fn(i64, &str) -> T,
+    ) -> BoxFuture<'a, Result<PerGroup<BTreeMap<TopicPartition, T>>, AdminError>> {
         Box::pin(async move {
+            let parse = |response| fetched_offsets(response, keep);
             let build = |groups: &[String]| {
                 let group = |id: &String| OffsetFetchRequestGroup {
                     group_id: id.clone(),
@@ -73,8 +91,7 @@ impl Admin {
                 };
                 OffsetFetchRequest { groups: groups.iter().map(group).collect(), ..Default::default() }
             };
-            let call =
-                Batched { newest_version: LAST_VERSION_WITH_NAMES, build: &build, parse: &fetched_offsets };
+            let call = Batched { newest_version: LAST_VERSION_WITH_NAMES, build: &build, parse: &parse };
             self.call_coordinators(groups, &call).await
         })
     }
@@ -105,17 +122,56 @@ impl Admin {
         Ok(selected.into_iter().collect())
     }
 
-    /// Computes the new offsets of a reset. With no selection, it covers each partition for which the group
-    /// has committed an offset. It fails if the new offset of any partition cannot be determined.
+    /// The committed offsets of a group, or the start offsets of a share group, and whether it is one.
+    async fn positions(&mut self, group: &str) -> Result<(BTreeMap<TopicPartition, i64>, bool), AdminError> {
+        if !self.describe_group(group).await.is_ok_and(|described| described.is_share()) {
+            return Ok((only(self.committed_offsets(&[group.to_owned()]).await?)?, false));
+        }
+        let offsets = self.share_group_offsets(group).await?.0.into_iter();
+        Ok((offsets.filter_map(|(at, offset)| Some((at, offset.start?))).collect_by_insert(), true))
+    }
+
+    /// Computes the new offsets of a reset. With no selection, it covers each partition that has an offset.
+    /// It fails if the new offset of any partition cannot be determined.
     pub fn plan_offset_reset<'a>(
         &'a mut self,
         group: &'a str,
         selections: &'a [TopicSelection],
-        target: ResetTarget,
+        mut target: ResetTarget,
     ) -> BoxFuture<'a, Result<Vec<OffsetChange>, AdminError>> {
         Box::pin(async move {
-            let committed = only(self.committed_offsets(&[group.to_owned()]).await?)?;
+            if let ResetTarget::Group(source) = &target {
+                let offsets = self.positions(source).await?.0;
+                if offsets.is_empty() {
+                    return Err(AdminError::invalid(format!("group {source} has no offsets to copy")));
+                }
+                target = ResetTarget::Listed(offsets);
+            }
+            let committed = self.positions(group).await?.0;
             self.plan_reset_from(committed, selections, target).await
+        })
+    }
+
+    /// Sets the planned offsets, each given with the offset that the plan has seen. It changes nothing if
+    /// the group has another one by now.
+    pub fn reset_offsets<'a>(
+        &'a mut self,
+        group: &'a str,
+        planned: &'a BTreeMap<TopicPartition, (Option<i64>, i64)>,
+    ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
+        Box::pin(async move {
+            let (now, is_share) = self.positions(group).await?;
+            let has_moved = |at, (seen, new)| ![seen, Some(new)].contains(&now.get(at).copied());
+            if let Some((at, _)) = planned.iter().find(|(at, offsets)| has_moved(*at, **offsets)) {
+                let why =
+                    format!("nothing was reset: the group's offset in {at} has changed since the preview");
+                return Err(AdminError::invalid(why));
+            }
+            let offsets = planned.iter().map(|(at, (_, new))| (at.clone(), *new)).collect_by_insert();
+            match is_share {
+                true => self.set_share_offsets(group, &offsets).await,
+                false => self.commit_offsets(group, &offsets).await,
+            }
         })
     }
 
@@ -126,10 +182,16 @@ impl Admin {
         selections: &[TopicSelection],
         target: ResetTarget,
     ) -> Result<Vec<OffsetChange>, AdminError> {
-        let partitions = match selections {
-            [] => committed.keys().cloned().collect(),
+        let listed = match &target {
+            ResetTarget::Listed(offsets) => Some(offsets),
+            ResetTarget::Current => Some(&committed),
+            _ => None,
+        };
+        let mut partitions = match selections {
+            [] => listed.unwrap_or(&committed).keys().cloned().collect(),
             _ => self.selected_partitions(selections).await?,
         };
+        partitions.retain(|at| listed.is_none_or(|listed| listed.contains_key(at)));
         let mut by_time = PerPartition::new();
         if let ResetTarget::Timestamp(ms) = target {
             by_time = self.list_offsets(&partitions, OffsetSpec::Timestamp(ms)).await?;
@@ -138,26 +200,23 @@ impl Admin {
         for (partition, range) in self.offset_ranges(&partitions).await? {
             let range = range.map_err(|error| error.about(&partition))?;
             let current = committed.get(&partition).copied();
-            let wanted = match (target, current) {
+            let wanted = match (&target, current) {
                 (ResetTarget::Earliest, _) => range.start,
                 (ResetTarget::Latest, _) => range.end,
-                (ResetTarget::Offset(offset), _) => offset,
+                (ResetTarget::Offset(offset), _) => *offset,
                 (ResetTarget::Timestamp(_), _) => {
                     let found = by_time.remove(&partition).ok_or_else(AdminError::omitted)?;
                     found.map_err(|error| error.about(&partition))?.map_or(range.end, |found| found.offset)
                 }
-                (ResetTarget::ShiftBy(shift), Some(current)) => current.saturating_add(shift),
+                (ResetTarget::ShiftBy(shift), Some(current)) => current.saturating_add(*shift),
                 (ResetTarget::ShiftBy(_), None) => {
-                    let words = Some(format!("{partition} has no committed offset to shift"));
-                    return Err(AdminError::Refused { code: ErrorCode::InvalidRequest, words });
+                    return Err(AdminError::invalid(format!("{partition} has no committed offset to shift")));
                 }
+                _ => listed.expect("the target lists offsets")[&partition],
             };
-            changes.push(OffsetChange {
-                partition,
-                current,
-                new: wanted.clamp(range.start, range.end),
-                range,
-            });
+            let new =
+                if target == ResetTarget::Current { wanted } else { wanted.clamp(range.start, range.end) };
+            changes.push(OffsetChange { partition, current, wanted, new, range });
         }
         Ok(changes)
     }
@@ -169,6 +228,15 @@ impl Admin {
         group: &'a str,
         offsets: &'a BTreeMap<TopicPartition, i64>,
     ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
+        let offsets = offsets.iter().map(|(at, offset)| (at.clone(), (*offset, String::new())));
+        self.commit_with_metadata(group, offsets.collect_by_insert())
+    }
+
+    pub(super) fn commit_with_metadata<'a>(
+        &'a mut self,
+        group: &'a str,
+        offsets: BTreeMap<TopicPartition, (i64, String)>,
+    ) -> BoxFuture<'a, Result<PerPartition<()>, AdminError>> {
         Box::pin(async move {
             let build = |_: &[String]| OffsetCommitRequest {
                 group_id: group.to_owned(),
@@ -176,8 +244,8 @@ impl Admin {
                     offsets.keys(),
                     |at| OffsetCommitRequestPartition {
                         partition_index: at.partition,
-                        committed_offset: offsets[at],
-                        committed_metadata: Some(String::new()),
+                        committed_offset: offsets[at].0,
+                        committed_metadata: Some(offsets[at].1.clone()),
                         ..Default::default()
                     },
                     |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() },
@@ -222,12 +290,16 @@ impl Admin {
     }
 }
 
-fn fetched_offsets(response: OffsetFetchResponse) -> Parsed<String, BTreeMap<TopicPartition, i64>> {
+fn fetched_offsets<T>(
+    response: OffsetFetchResponse,
+    keep: fn(i64, &str) -> T,
+) -> Parsed<String, BTreeMap<TopicPartition, T>> {
     let groups = response.groups.into_iter().map(|group| {
         let mut offsets = BTreeMap::new();
         for topic in group.topics {
             for at in topic.partitions.iter().filter(|at| at.committed_offset >= 0) {
-                offsets.insert(TopicPartition::new(&topic.name, at.partition_index), at.committed_offset);
+                let kept = keep(at.committed_offset, at.metadata.as_deref().unwrap_or_default());
+                offsets.insert(TopicPartition::new(&topic.name, at.partition_index), kept);
             }
         }
         (group.group_id, check(group.error_code, None).map(|()| offsets))

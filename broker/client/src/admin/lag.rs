@@ -41,6 +41,8 @@ pub struct PartitionLag {
     pub partition: TopicPartition,
     /// The committed offset, if there is one.
     pub committed: Option<i64>,
+    /// The log start offset, if the group lags and the leader has reported it.
+    pub start: Option<i64>,
     /// The high watermark, unless the leader did not report it.
     pub end: Option<i64>,
     /// The age of the first unread record in milliseconds, or 0 if there is none. `None` if it is unknown.
@@ -77,6 +79,7 @@ impl GroupLag {
         let partitions = offsets.0.into_iter().map(|(partition, offset)| PartitionLag {
             partition,
             committed: Some(offset.start.unwrap_or(-1)),
+            start: None,
             end: offset.start.zip(offset.lag).map(|(start, lag)| start.saturating_add_unsigned(lag)),
             lag_ms: offset.lag.filter(|lag| *lag == 0),
         });
@@ -99,6 +102,11 @@ impl GroupLag {
         self.partitions.iter().filter_map(PartitionLag::records).fold(0, u64::saturating_add)
     }
 
+    /// The sum of [`PartitionLag::deleted_unread`].
+    pub fn deleted_unread(&self) -> u64 {
+        self.partitions.iter().map(PartitionLag::deleted_unread).fold(0, u64::saturating_add)
+    }
+
     /// The highest known lag in time.
     pub fn max_lag_ms(&self) -> Option<u64> {
         self.partitions.iter().filter_map(|partition| partition.lag_ms).max()
@@ -106,9 +114,21 @@ impl GroupLag {
 }
 
 impl PartitionLag {
-    /// The number of offsets between the committed offset and the high watermark.
+    /// The number of existing offsets between the committed offset and the high watermark.
     pub fn records(&self) -> Option<u64> {
-        Some(self.end?.saturating_sub(self.committed?).max(0).unsigned_abs())
+        Some(
+            self.end?
+                .saturating_sub(self.committed?.max(self.start.unwrap_or(i64::MIN)))
+                .max(0)
+                .unsigned_abs(),
+        )
+    }
+
+    /// The number of offsets that were deleted before the group had read them.
+    pub fn deleted_unread(&self) -> u64 {
+        self.start
+            .zip(self.committed)
+            .map_or(0, |(start, committed)| (start - committed).max(0).unsigned_abs())
     }
 }
 
@@ -161,9 +181,13 @@ impl Admin {
     ) -> Result<PerGroup<GroupLag>, AdminError> {
         let committed = self.committed_offsets(groups).await?;
         let read = committed.values().flatten().flat_map(BTreeMap::keys).cloned().collect_by_insert();
-        let ends = self.end_offsets(read, known).await?;
+        let ends = self.offsets_at(read, known, OffsetSpec::Latest).await?;
+        let starts = self
+            .offsets_at(lagging(committed.values().flatten().flatten(), &ends), known, OffsetSpec::Earliest)
+            .await?;
         let lag = |offsets: BTreeMap<TopicPartition, i64>| {
-            let partitions = offsets.into_iter().map(|(at, offset)| partition_lag(at, Some(offset), &ends));
+            let partitions =
+                offsets.into_iter().map(|(at, offset)| partition_lag(at, Some(offset), &starts, &ends));
             GroupLag { partitions: partitions.collect() }
         };
         Ok(committed.into_iter().map(|(group, offsets)| (group, offsets.map(lag))).collect_by_insert())
@@ -178,9 +202,10 @@ impl Admin {
             let committed = only(self.committed_offsets(std::slice::from_ref(&group.id)).await?)?;
             let mut read: BTreeSet<TopicPartition> = committed.keys().cloned().collect_by_insert();
             read.extend(group.members.iter().flat_map(|member| &member.assignment).cloned());
-            let ends = self.end_offsets(read.clone(), None).await?;
+            let ends = self.offsets_at(read.clone(), None, OffsetSpec::Latest).await?;
+            let starts = self.offsets_at(lagging(&committed, &ends), None, OffsetSpec::Earliest).await?;
             let partitions =
-                read.iter().map(|at| partition_lag(at.clone(), committed.get(at).copied(), &ends));
+                read.iter().map(|at| partition_lag(at.clone(), committed.get(at).copied(), &starts, &ends));
             let mut lag = GroupLag { partitions: partitions.collect() };
             self.add_lag_times(&mut [&mut lag]).await?;
             Ok(lag)
@@ -280,23 +305,46 @@ impl Admin {
         unfinished
     }
 
-    /// The high watermarks that the leaders report.
-    async fn end_offsets(
+    /// The codec of the batch at an offset, if the partition has one and its leader responds.
+    pub(super) async fn codec_at(&mut self, at: &TopicPartition, offset: i64) -> Option<batch::Compression> {
+        let leader = self.leaders(BTreeSet::from([at.clone()]), None).await.ok()?.pop()?.1.ok()?;
+        let topic = single::Topic { name: at.topic.clone(), id: TopicId(Uuid::ZERO) };
+        let request = single::fetch(&topic, PartitionIndex(at.partition), Offset(offset), ONE_BATCH);
+        let response =
+            self.call_brokers_up_to(LAST_VERSION_WITH_NAMES, vec![(leader, request)]).await.pop()?.ok()?;
+        let fetched = single::fetched(&response)?.records.clone().into_bytes();
+        Some(BatchHeader::parse(&fetched).ok()?.attributes.compression())
+    }
+
+    /// The offsets that the leaders report.
+    async fn offsets_at(
         &mut self,
         partitions: BTreeSet<TopicPartition>,
         known: Option<&[TopicDescription]>,
+        spec: OffsetSpec,
     ) -> Result<BTreeMap<TopicPartition, i64>, AdminError> {
-        let listed = self.list_offsets_in(partitions, known, OffsetSpec::Latest).await?;
+        let listed = self.list_offsets_in(partitions, known, spec).await?;
         Ok(listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect_by_insert())
     }
+}
+
+/// The partitions in which a committed offset is before the end.
+fn lagging<'a>(
+    committed: impl IntoIterator<Item = (&'a TopicPartition, &'a i64)>,
+    ends: &BTreeMap<TopicPartition, i64>,
+) -> BTreeSet<TopicPartition> {
+    let lagging = committed.into_iter().filter(|(at, offset)| ends.get(at).is_some_and(|end| end > offset));
+    lagging.map(|(at, _)| at.clone()).collect_by_insert()
 }
 
 fn partition_lag(
     partition: TopicPartition,
     committed: Option<i64>,
+    starts: &BTreeMap<TopicPartition, i64>,
     ends: &BTreeMap<TopicPartition, i64>,
 ) -> PartitionLag {
-    let mut lag = PartitionLag { end: ends.get(&partition).copied(), partition, committed, lag_ms: None };
+    let [start, end] = [starts, ends].map(|offsets| offsets.get(&partition).copied());
+    let mut lag = PartitionLag { start, end, partition, committed, lag_ms: None };
     lag.lag_ms = lag.records().filter(|records| *records == 0);
     lag
 }

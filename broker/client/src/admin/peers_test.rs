@@ -75,7 +75,7 @@ fn calls_are_send(mut admin: Admin, at: Vec<TopicPartition>) -> impl Future + Se
         admin.reassignment_progress(&[]).await?;
         admin.cancel_reassignments(&at).await?;
         admin.throttle_reassignment(&BTreeMap::new(), &BTreeMap::new(), 1).await?;
-        admin.remove_reassignment_throttle(&[]).await?;
+        admin.remove_throttles_of_ended_moves(&[], &BTreeMap::new()).await?;
         admin.elect_leaders(crate::admin::Election::Preferred, None).await
     }
 }

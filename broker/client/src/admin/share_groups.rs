@@ -3,8 +3,8 @@
 use super::groups::only;
 use super::routing::{Batched, Parsed, by_topic};
 use super::{
-    Admin, AdminError, GroupDescription, GroupEpochs, GroupListing, GroupMember, OffsetChange, PerGroup,
-    PerPartition, ResetTarget, TopicPartition, TopicSelection, check,
+    Admin, AdminError, GroupDescription, GroupEpochs, GroupListing, GroupMember, PerGroup, PerPartition,
+    TopicPartition, check,
 };
 use futures_util::future::BoxFuture;
 use model::CollectByInsert;
@@ -92,20 +92,6 @@ impl Admin {
                 &Batched { newest_version: i16::MAX, build: &build, parse: &start_offsets },
             )
             .await
-        })
-    }
-
-    /// Like [`Admin::plan_offset_reset`], for the start offsets of a share group.
-    pub fn plan_share_offset_reset<'a>(
-        &'a mut self,
-        group: &'a str,
-        selections: &'a [TopicSelection],
-        target: ResetTarget,
-    ) -> BoxFuture<'a, Result<Vec<OffsetChange>, AdminError>> {
-        Box::pin(async move {
-            let offsets = self.share_group_offsets(group).await?.0.into_iter();
-            let current = offsets.filter_map(|(at, offset)| Some((at, offset.start?))).collect_by_insert();
-            self.plan_reset_from(current, selections, target).await
         })
     }
 

@@ -26,7 +26,7 @@ pub struct RemainingRates {
 impl Admin {
     /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments
     /// in progress. `current` has the replicas before `plan`. The limit stays until
-    /// [`Admin::remove_reassignment_throttle`]. Returns the rates that it has replaced.
+    /// [`Admin::remove_throttles_of_ended_moves`]. Returns the rates that it has replaced.
     pub fn throttle_reassignment<'a>(
         &'a mut self,
         current: &'a Assignment,
@@ -110,20 +110,23 @@ impl Admin {
         Ok(remaining)
     }
 
-    /// Removes all throttled replicas of those `topics` that have no reassignment in progress. If the cluster
-    /// has none at all, it also removes the rates of all brokers. On Kafka, an offline broker keeps them.
-    pub async fn remove_reassignment_throttle(&mut self, topics: &[String]) -> Result<(), AdminError> {
-        let running = self.reassignments().await?;
-        let before = self.throttle_lists(topics).await?;
-        let is_idle = |topic: &&String| running.iter().all(|at| at.partition.topic != **topic);
-        let after = before.keys().filter(is_idle).map(|topic| (topic.clone(), ThrottleLists::default()));
-        self.alter_lists(&before, &after.collect_by_insert()).await?;
-        if running.is_empty() {
-            for broker in self.brokers().await? {
-                self.set_rates(broker.id, [None; 2]).await?;
+    /// The lowest rate of the brokers that the throttle of a reassignment names, in progress or ended.
+    pub fn reassignment_throttle(&mut self) -> BoxFuture<'_, Result<Option<u64>, AdminError>> {
+        Box::pin(async move {
+            let names: Vec<String> = self.topics().await?.into_iter().map(|topic| topic.name).collect();
+            let (lists, mut brokers) = (self.throttle_lists(&names).await?, self.live_brokers().await?);
+            let running = self.reassignments().await?;
+            let throttled = running.iter().filter(|at| lists.contains_key(&at.partition.topic));
+            let named = lists.values().flat_map(ThrottleLists::marked_brokers);
+            let named: BTreeSet<i32> =
+                named.chain(throttled.flat_map(|at| at.adding.iter().copied())).collect_by_insert();
+            brokers.retain(|broker| named.contains(broker));
+            let mut rates = Vec::new();
+            for broker in brokers {
+                rates.extend(self.throttle_rates(broker, true).await.unwrap_or_default()[1]);
             }
-        }
-        Ok(())
+            Ok(rates.into_iter().min())
+        })
     }
 
     /// The lists of those `topics` that have any.

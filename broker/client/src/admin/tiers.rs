@@ -103,7 +103,7 @@ impl Admin {
                 topic: it.name.clone(),
                 partitions: Vec::new(),
             };
-            let request = DescribeCorruptLogsRequest { topics: topics.iter().map(named).collect() };
+            let request = DescribeCorruptLogsRequest::of(topics.iter().map(named).collect());
             let responses =
                 self.call_brokers(brokers.iter().map(|id| (*id, request.clone())).collect()).await;
             for (broker, response) in brokers.into_iter().zip(responses) {
@@ -146,7 +146,7 @@ impl Admin {
         let request = |broker: &i32| {
             let led = leaders.iter().filter(|(_, leader)| *leader == broker).map(|(at, _)| at);
             let named = |topic, partitions| DescribableLogDirTopic { topic, partitions };
-            (*broker, DescribeCorruptLogsRequest { topics: by_topic(led, |at| at.partition, named) })
+            (*broker, DescribeCorruptLogsRequest::of(by_topic(led, |at| at.partition, named)))
         };
         let brokers: BTreeSet<i32> = leaders.values().copied().collect_by_insert();
         let responses = self.call_brokers(brokers.iter().map(request).collect()).await;

@@ -78,7 +78,7 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
     let further_moves = moves.len().saturating_sub(MOVES_SHOWN_MAX);
     moves.truncate(MOVES_SHOWN_MAX);
     let content = Replicas { counts, directories, moves, further_moves, rows, pager };
-    let page = frame(&broker, &content, false, error).live();
+    let page = frame(&broker, &content, false, error, &partial::requests(&cx).await?).live();
     Ok(partial::warn(page, "log directories", error.map(|error| (&id, error))))
 }
 
@@ -94,7 +94,7 @@ pub(super) async fn configs(cx: Context, paging: Paging, Path(id): Path<i32>) ->
     rows.retain(|config| paging.matches(&config.name));
     rows.sort_by_key(|config| config.source == ConfigSource::Default);
     let (rows, pager) = paging.cut(rows);
-    let page = frame(&broker, &Configs { rows, pager }, true, error.as_ref());
+    let page = frame(&broker, &Configs { rows, pager }, true, error.as_ref(), &partial::requests(&cx).await?);
     Ok(partial::warn(page, "configs", error.as_ref().map(|error| (&id, error))))
 }
 
@@ -109,8 +109,10 @@ fn frame(
     content: &impl Template,
     shows_configs: bool,
     error: Option<&AdminError>,
+    requests: &balancer::State,
 ) -> Page {
-    let (state, tone) = state(broker, error.is_some_and(|error| error.code().is_none()));
+    let (state, tone) =
+        state(broker.id, broker.is_fenced, error.is_some_and(|error| error.code().is_none()), requests);
     let endpoint = broker.endpoint.as_ref().map(ToString::to_string);
     let rack = broker.rack.as_ref().map(|rack| format!("rack {rack}"));
     Page::new(format!("Broker {}", broker.id), content)

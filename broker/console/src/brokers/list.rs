@@ -28,9 +28,11 @@ pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {
     let quorum = partial::optional(&cx, admin.quorum());
     let (quorum, topics, log_dirs) = join3(quorum, admin.topics_and_moves(), all_log_dirs(&mut sizes)).await;
     let ((topics, moves), mut log_dirs) = (topics?, log_dirs?);
+    let requests = partial::requests(&cx).await?;
     let row = |broker: BrokerDescription| {
         let directories = log_dirs.remove(&broker.id).unwrap_or(Ok(Vec::new()));
-        let state = state(&broker, directories.as_ref().is_err_and(|error| error.code().is_none()));
+        let is_silent = directories.as_ref().is_err_and(|error| error.code().is_none());
+        let state = state(broker.id, broker.is_fenced, is_silent, &requests);
         Row {
             state,
             counts: Counts::of(broker.id, &topics, &moves),

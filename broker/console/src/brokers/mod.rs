@@ -6,11 +6,13 @@ mod quorum;
 
 use crate::partial;
 use crate::prelude::*;
-use client::admin::{
-    Admin, BrokerDescription, DiskState, LogDirDescription, LogDirDescriptions, Moves, TopicDescription,
-};
+use client::admin::{Admin, DiskState, LogDirDescription, LogDirDescriptions, Moves, TopicDescription};
 
 const LIST: &str = "/console/brokers";
+
+/// A text and its tone.
+pub(crate) type Badge = (&'static str, &'static str);
+pub(crate) const ONLINE: Badge = ("Online", "ok");
 
 pub(crate) fn routes() -> Router {
     Router::new()
@@ -45,11 +47,14 @@ impl Counts {
 }
 
 /// The text and the tone of the badge for a broker's state.
-fn state(broker: &BrokerDescription, is_silent: bool) -> (&'static str, &'static str) {
-    match (broker.is_fenced, is_silent) {
-        (true, _) => ("Offline", "bad"),
-        (false, true) => ("Not responding", "warn"),
-        (false, false) => ("Online", "ok"),
+pub(crate) fn state(id: i32, is_fenced: bool, is_silent: bool, requests: &balancer::State) -> Badge {
+    match (is_fenced, is_silent, requests.maintenance.contains(&id)) {
+        (true, _, true) => ("Offline, in maintenance", "warn"),
+        (true, _, false) => ("Offline", "bad"),
+        (false, true, _) => ("Not responding", "warn"),
+        _ if requests.decommissioned.contains(&id) => ("Decommissioned", "warn"),
+        (false, false, true) => ("Maintenance", "warn"),
+        (false, false, false) => ONLINE,
     }
 }
 

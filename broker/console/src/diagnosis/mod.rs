@@ -49,7 +49,7 @@ fn optional_number(name: &str, text: &str) -> Result<Option<i32>> {
 }
 
 /// The value of a `<select>` among its options, which are the name in the URL, the label and the value.
-fn selected<T: Copy>(name: &str, text: &str, options: &[(&str, &str, T)]) -> Result<T> {
+pub(crate) fn selected<T: Copy>(name: &str, text: &str, options: &[(&str, &str, T)]) -> Result<T> {
     options.iter().find(|option| option.0 == text).map(|option| option.2).ok_or_else(|| {
         let known = options.iter().map(|option| option.0).filter(|it| !it.is_empty());
         PageError::bad_request(format!("The {name} must be one of {}.", format::list(known)))

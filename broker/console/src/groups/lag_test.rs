@@ -5,6 +5,7 @@ use client::admin::TopicPartition;
 
 fn lag(positions: &[(Option<i64>, Option<i64>)]) -> GroupLag {
     let partition = |&(committed, end): &(_, _)| PartitionLag {
+        start: None,
         partition: TopicPartition::new("t", 0),
         committed,
         end,

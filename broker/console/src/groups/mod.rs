@@ -4,7 +4,7 @@ mod detail;
 mod lag;
 mod list;
 mod reset;
-mod reset_form;
+pub(crate) mod reset_form;
 mod share;
 
 use crate::prelude::*;
@@ -12,6 +12,8 @@ use crate::prelude::*;
 const LIST: &str = "/console/groups";
 const MEMBERS: &str = "/console/groups/members";
 const RESET: &str = "/console/groups/reset";
+const LOAD: &str = "/console/groups/load";
+const SAVE: &str = "/console/groups/save";
 const DELETE: &str = "/console/groups/delete";
 
 pub(crate) fn routes() -> Router {
@@ -20,6 +22,8 @@ pub(crate) fn routes() -> Router {
         .route("/console/groups/group", get(detail::offsets))
         .route(MEMBERS, get(detail::members))
         .route(RESET, get(reset::preview).post(reset::apply))
+        .route(LOAD, get(reset::preview).post(reset::load))
+        .route(SAVE, get(reset::save))
         .route(DELETE, get(detail::ask_delete).post(detail::delete))
 }
 

@@ -6,7 +6,7 @@ use client::admin::OffsetRange;
 #[test]
 fn target_needs_a_valid_value() {
     let target = |to: &str, value: &str| {
-        ResetForm { to: to.to_owned(), value: value.to_owned(), ..Default::default() }.target().ok()
+        ResetForm { to: to.to_owned(), value: value.to_owned(), ..Default::default() }.target(0).ok()
     };
     assert_eq!(target("time", "1970-01-01T01:00:01+01:00"), Some(ResetTarget::Timestamp(1000)));
     assert_eq!(target("shift", " -5 "), Some(ResetTarget::ShiftBy(-5)));
@@ -34,10 +34,18 @@ fn partitions_need_a_topic() {
 fn previewed_offsets_survive_the_form() {
     let offsets = [(TopicPartition::new("a.b-1", 3), i64::MAX), (TopicPartition::new("c", 0), 0)];
     let range = OffsetRange { start: 0, end: i64::MAX };
-    let changes =
-        offsets.clone().map(|(partition, new)| OffsetChange { partition, current: None, new, range });
-    assert_eq!(decode(&encode(&changes)), Some(BTreeMap::from(offsets)));
-    for text in ["", "t:0", "t:0:-1", "t:x:1", "t:0:1:2"] {
+    let changes = offsets.clone().map(|(partition, new)| OffsetChange {
+        partition,
+        current: Some(1),
+        wanted: new,
+        new,
+        range,
+    });
+    assert_eq!(
+        decode(&encode(&changes)),
+        Some(BTreeMap::from(offsets.map(|(at, new)| (at, (Some(1), new)))))
+    );
+    for text in ["", "t:0", "t:0:-1:1", "t:x:1:1", "t:0:1"] {
         assert_eq!(decode(text), None, "{text}");
     }
 }

@@ -24,6 +24,8 @@ struct Overview {
     health: Health,
     /// The number of partitions that are being reassigned.
     moving: usize,
+    /// The brokers in maintenance, and those that are being decommissioned.
+    requests: balancer::State,
     controller: String,
     /// This node's address for clients.
     address: String,
@@ -52,12 +54,18 @@ async fn overview(cx: Context) -> Result<Page> {
     // A principal without Describe on the cluster sees neither the quorum nor the history.
     let is_denied = history.is_err();
     let controller = quorum.and_then(|quorum| quorum.ok()?.leader);
-    let health = Health::of(&brokers, &topics, &storage, controller.is_some() || is_denied);
+    let health = Health::of(
+        &brokers,
+        &topics,
+        &storage,
+        controller.is_some() || is_denied && node.has_active_controller(),
+    );
     let (state, tone) = if registry.is_some() { ("Unhealthy", "bad") } else { health.summary() };
     let own = cluster.brokers.iter().find(|broker| broker.node_id == node.id());
     let overview = Overview {
         health,
         moving,
+        requests: partial::requests(&cx).await?,
         controller: controller.map_or_else(|| "–".to_owned(), |id| format!("Node {id}")),
         address: own.map_or_else(|| "localhost:9092".to_owned(), |own| address(&own.host, own.port)),
         charts: history.as_ref().map(|history| charts(history, node.wall_ms())).unwrap_or_default(),

@@ -1,6 +1,7 @@
 //! Plans a reassignment and starts it. The preview changes nothing, and exactly the previewed plan starts.
 
 use super::plan_form::{self, Goal, Move, PlanForm};
+use super::progress::end_throttle_after;
 use super::{LIST, PLAN};
 use crate::partial;
 use crate::prelude::*;
@@ -29,6 +30,8 @@ struct Preview {
     rows: Vec<(Move, Option<u64>)>,
     pager: Pager,
     bytes: u64,
+    /// The move that leaves its partition with fewer replicas, as the numbers before and after it.
+    fewer: Option<(usize, usize)>,
     /// The number of further partitions that the goal needs, beyond [`MOVES_MAX`].
     postponed: usize,
     /// All moves, also those on other pages.
@@ -41,6 +44,8 @@ pub(super) struct Previewed {
     /// In MiB per second, or empty for none.
     #[serde(default)]
     throttle: String,
+    /// Set if the user has accepted fewer replicas.
+    fewer: Option<String>,
 }
 
 const GOALS: [(Goal, &str, &str); 4] = [
@@ -78,7 +83,7 @@ async fn plan(cx: &Context, form: &PlanForm, paging: &Paging) -> Result<Preview>
     let mut moves = moves.map_err(PageError::bad_request)?;
     let postponed = moves.len().saturating_sub(MOVES_MAX);
     moves.truncate(MOVES_MAX);
-    let encoded = plan_form::encode(&moves);
+    let (encoded, fewer) = (plan_form::encode(&moves), fewer_replicas(&moves));
     let sized = moves.into_iter().map(|planned| {
         let bytes = sizes.get(&planned.partition).map(|size| size * planned.copies());
         (planned, bytes)
@@ -86,7 +91,11 @@ async fn plan(cx: &Context, form: &PlanForm, paging: &Paging) -> Result<Preview>
     let rows: Vec<(Move, Option<u64>)> = sized.collect();
     let bytes = rows.iter().filter_map(|(_, bytes)| *bytes).sum();
     let (rows, pager) = paging.cut(rows);
-    Ok(Preview { rows, pager, bytes, postponed, moves: encoded })
+    Ok(Preview { rows, pager, bytes, fewer, postponed, moves: encoded })
+}
+
+fn fewer_replicas(moves: &[Move]) -> Option<(usize, usize)> {
+    moves.iter().map(|planned| (planned.from.len(), planned.to.len())).find(|(before, after)| after < before)
 }
 
 /// The replicas of the named topics, or of all. Fails during a reassignment of one of them, because a
@@ -124,6 +133,12 @@ pub(super) async fn start(cx: Context, Form(form): Form<Previewed>) -> Result<Re
     let moves = plan_form::decode(&form.moves)
         .ok_or_else(|| PageError::bad_request("The form has no valid plan."))?;
     let throttle = form.throttle()?;
+    if let Some((before, after)) = fewer_replicas(&moves).filter(|_| form.fewer.is_none()) {
+        let why = format!(
+            "Nothing was started: confirm that the partition goes from {before} replicas to {after}."
+        );
+        return Err(PageError::bad_request(why));
+    }
     let mut names: Vec<String> = moves.iter().map(|planned| planned.partition.topic.clone()).collect();
     names.dedup();
     let mut admin = cx.admin().await?;
@@ -141,10 +156,15 @@ pub(super) async fn start(cx: Context, Form(form): Form<Previewed>) -> Result<Re
         let why = format!("Nothing was started: {}.", shortage.describe(format::bytes));
         return Err(PageError::new(StatusCode::CONFLICT, why));
     }
-    if let Some(bytes_per_second) = throttle {
-        admin.throttle_reassignment(&current, &plan, bytes_per_second).await?;
+    let replaced = match throttle {
+        Some(bytes_per_second) => Some(admin.throttle_reassignment(&current, &plan, bytes_per_second).await?),
+        None => None,
+    };
+    let started = admin.reassign(&plan).await;
+    if let Some(replaced) = replaced {
+        end_throttle_after(&cx, plan.keys().cloned().collect_by_insert(), replaced);
     }
-    partial::check_all(admin.reassign(&plan).await?, "Started to move")?;
+    partial::check_all(started?, "Started to move")?;
     Ok(Redirect::to(LIST).flash(format!("Started to move {}.", format::counted(plan.len(), "partition"))))
 }
 

@@ -17,13 +17,17 @@ const HEX_LINE_BYTES: usize = 16;
 pub(super) struct Extent {
     /// The size of the text of the key, and of the value.
     pub text_bytes: usize,
+    /// The size up to which they can be copied.
+    pub copied_bytes: usize,
     pub headers: usize,
     pub header_bytes: usize,
 }
 
 impl Extent {
-    pub const ROW: Extent = Extent { text_bytes: 4 << 10, headers: 20, header_bytes: PREVIEW_BYTES };
-    pub const PAGE: Extent = Extent { text_bytes: 1 << 20, headers: 500, header_bytes: 2 << 10 };
+    pub const ROW: Extent =
+        Extent { text_bytes: 4 << 10, copied_bytes: 0, headers: 20, header_bytes: PREVIEW_BYTES };
+    pub const PAGE: Extent =
+        Extent { text_bytes: 1 << 20, copied_bytes: 1 << 20, headers: 500, header_bytes: 2 << 10 };
 }
 
 pub(super) struct ShownRecord {
@@ -49,6 +53,8 @@ pub(super) struct Content {
     pub preview: String,
     pub text: String,
     pub is_truncated: bool,
+    /// The text for the clipboard, without added white space or escapes. Only whole text has one.
+    pub exact: Option<String>,
     /// Why the bytes do not match the schema that they name.
     pub problem: Option<String>,
 }
@@ -64,7 +70,9 @@ impl ShownRecord {
         let content = |side| {
             let bytes = bytes_of(record, side)?;
             let Ok(Some(decoded)) = schemas.decode(record, side) else {
-                return Some(Content::without_schema(bytes, extent.text_bytes));
+                let exact = str::from_utf8(bytes).ok().filter(|_| bytes.len() <= extent.copied_bytes);
+                let exact = exact.map(str::to_owned);
+                return Some(Content { exact, ..Content::without_schema(bytes, extent.text_bytes) });
             };
             let schema_id = if let SchemaKey::Id(id) = decoded.key { Some(id) } else { None };
             Some(match decoded.json {
@@ -74,6 +82,7 @@ impl ShownRecord {
                         encoding,
                         bytes: bytes.len(),
                         schema_id,
+                        exact: (json.len() <= extent.copied_bytes).then(|| json.clone()),
                         ..Content::json(&json, extent.text_bytes)
                     }
                 }

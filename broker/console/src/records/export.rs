@@ -94,7 +94,7 @@ pub(super) async fn export(
 }
 
 /// Makes the browser save a response as a file.
-pub(super) fn attachment(mut response: Response, file_name: &str) -> Response {
+pub(crate) fn attachment(mut response: Response, file_name: &str) -> Response {
     let value = format!("attachment; filename=\"{}\"", url::encode(file_name));
     let value = HeaderValue::try_from(value).expect("an encoded name is a valid header value");
     response.headers_mut().insert(CONTENT_DISPOSITION, value);

@@ -8,6 +8,8 @@ use client::consumer::AbortedTransactions;
 use client::{Link, single};
 use model::time::{Duration, Instant};
 use model::{CollectByInsert, Offset, PartitionIndex, ProducerId, TopicId};
+use protocol::messages::describe_corrupt_logs::DescribeCorruptLogsRequest;
+use protocol::messages::describe_log_dirs::DescribableLogDirTopic;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use protocol::messages::metadata::MetadataResponseTopic;
@@ -142,6 +144,26 @@ impl Leaders {
     }
 }
 
+impl Leaders {
+    /// The message for a storage error, if only the object store has the offset.
+    async fn store_failure(&mut self, leader: i32, partition: i32, offset: i64) -> Option<String> {
+        let topic = DescribableLogDirTopic { topic: self.topic.name.clone(), partitions: Vec::new() };
+        let tiers = self.call(leader, &DescribeCorruptLogsRequest::of(vec![topic])).await.ok()?;
+        let log = tiers.tiered_logs.iter().find(|log| log.partition_index == partition);
+        // A principal without Describe on the cluster is not told which tier has the offset.
+        match log.map(|log| offset < log.local_start_offset) {
+            Some(true) => Some(format!(
+                "The broker cannot read the records from the object store. {}",
+                tiers.store_failure
+            )),
+            None if tiers.error_code != 0 => {
+                Some("The broker cannot read its disk or its object store.".to_owned())
+            }
+            _ => None,
+        }
+    }
+}
+
 impl Source for Leaders {
     fn now(&self) -> Instant {
         self.cx.session.node().now()
@@ -160,6 +182,11 @@ impl Source for Leaders {
         check(response.error_code).map_err(FetchError::Failed)?;
         let data =
             response.responses.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default();
+        if data.error_code == ErrorCode::KafkaStorageError as i16
+            && let Some(why) = self.store_failure(leader, partition, offset).await
+        {
+            return Err(FetchError::Failed(why));
+        }
         check(data.error_code).map_err(FetchError::Failed)?;
         let records = data.records.into_bytes();
         if records.is_empty() && response.throttle_time_ms > 0 {

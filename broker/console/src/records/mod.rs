@@ -11,6 +11,8 @@ mod query;
 mod search;
 mod single;
 
+pub(crate) use export::attachment;
+
 use crate::prelude::*;
 use axum::Extension;
 

@@ -3,12 +3,14 @@
 use super::content::record_url;
 use super::decode::Side;
 use crate::json_text;
+use crate::once::Once;
 use crate::prelude::*;
 use crate::schemas::format_name;
+use axum::Extension;
 use bytes::Bytes;
 use client::ClusterConfig;
 use client::producer::{Producer, ProducerConfig, Record};
-use formats::{ImportOptions, Importer, Registered};
+use formats::{ImportError, ImportOptions, Importer, Registered};
 use http::SubjectSchema;
 use model::time::Duration;
 
@@ -16,9 +18,11 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(20);
 /// `max.request.size`. It exceeds the size of a form, so the topic's `max.message.bytes` decides.
 const REQUEST_BYTES_MAX: usize = 16 << 20;
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, Hash)]
 #[serde(default)]
 pub(super) struct Input {
+    /// From [`Once::token`].
+    once: String,
     partition: String,
     key: String,
     key_format: String,
@@ -51,19 +55,25 @@ pub(super) async fn form(cx: Context, Path(topic): Path<String>) -> Result<Page>
     let format = |schema: &Option<_>| if schema.is_some() { "schema" } else { "text" }.to_owned();
     let input =
         Input { key_format: format(&latest.key), value_format: format(&latest.value), ..Input::default() };
-    Ok(page(&topic, partitions, input, latest))
+    Ok(page(&cx, &topic, partitions, input, latest))
 }
 
 pub(super) async fn produce(
     cx: Context,
+    Extension(once): Extension<Once>,
     Path(topic): Path<String>,
     Form(input): Form<Input>,
 ) -> Result<Response> {
     let (partitions, latest) = (cx.topic(&topic).await?.partitions.len(), latest(&cx, &topic).await);
-    let record = match input.record(&topic, partitions, &latest) {
-        Ok(record) => record,
-        Err(why) => return Ok(page(&topic, partitions, input, latest).error(why).into_response()),
+    let produced = match input.record(&topic, partitions, &latest) {
+        Ok(record) => once.run(&cx, &input.once, (&topic, &input), send(cx.clone(), record)).await,
+        Err(why) => Err(PageError::bad_request(why)),
     };
+    Ok(produced.map_err(|why| page(&cx, &topic, partitions, input, latest).rejected(why)).into_response())
+}
+
+async fn send(cx: Context, record: Record) -> Result<Redirect> {
+    let topic = record.topic.clone();
     let cluster = ClusterConfig { create_topics: false, ..cx.session.cluster_config(CLIENT_ID) };
     let config = ProducerConfig {
         linger: Duration::ZERO,
@@ -72,17 +82,12 @@ pub(super) async fn produce(
         ..ProducerConfig::default()
     };
     let producer = Producer::start(&cx.session.runtime(), cluster, config).expect("the config is valid");
-    Ok(match producer.send(record).await.await {
-        Ok(delivered) => {
-            let (partition, offset) = (delivered.partition, delivered.offset);
-            let target =
-                offset.map_or_else(|| url::topic(&topic), |offset| record_url(&topic, partition, offset));
-            Redirect::to(target).flash(format!("Produced a record to partition {partition}.")).into_response()
-        }
-        Err(why) => page(&topic, partitions, input, latest)
-            .error(format!("The record was not acknowledged: {why}"))
-            .into_response(),
-    })
+    let delivered = producer.send(record).await.await;
+    let delivered =
+        delivered.map_err(|why| PageError::bad_request(format!("The record was not acknowledged: {why}")))?;
+    let (partition, offset) = (delivered.partition, delivered.offset);
+    let target = offset.map_or_else(|| url::topic(&topic), |offset| record_url(&topic, partition, offset));
+    Ok(Redirect::to(target).flash(format!("Produced a record to partition {partition}.")))
 }
 
 async fn latest(cx: &Context, topic: &str) -> Latest {
@@ -96,7 +101,7 @@ async fn latest(cx: &Context, topic: &str) -> Latest {
     Latest { key: key.ok().flatten(), value: value.ok().flatten(), problem }
 }
 
-fn page(topic: &str, partitions: usize, input: Input, latest: Latest) -> Page {
+fn page(cx: &Context, topic: &str, partitions: usize, input: Input, latest: Latest) -> Page {
     let formats = |schema: &Option<SubjectSchema>, side: Side, null: &str| {
         let schema = schema.iter().map(|it| {
             (
@@ -114,7 +119,7 @@ fn page(topic: &str, partitions: usize, input: Input, latest: Latest) -> Page {
     };
     let content = Produce {
         path: url::topic(topic),
-        input,
+        input: Input { once: Once::token(cx), ..input },
         last_partition: partitions.saturating_sub(1),
         key_formats: formats(&latest.key, Side::Key, "Null"),
         value_formats: formats(&latest.value, Side::Value, "Null (tombstone)"),
@@ -156,7 +161,8 @@ impl Input {
 
 fn encode(text: &str, format: &str, latest: Option<&SubjectSchema>) -> Result<Option<Bytes>, String> {
     match (format, latest) {
-        ("null", _) => Ok(None),
+        ("null", _) if text.trim().is_empty() => Ok(None),
+        ("null", _) => Err("null has no text: clear the field, or choose another format".into()),
         // A browser sends each line break of a text area as CR LF.
         ("text", _) => Ok(Some(text.replace("\r\n", "\n").into())),
         ("hex", _) => parse_hex(text).map(Some).ok_or_else(|| "expected pairs of hex digits".to_owned()),
@@ -179,8 +185,12 @@ fn encode_json(text: &str, latest: &SubjectSchema) -> Result<Option<Bytes>, Stri
     let options = ImportOptions { value_schema, ..ImportOptions::default() };
     // Valid JSON has line breaks only between tokens.
     let line = text.replace(['\r', '\n'], " ");
+    let describe = |why: ImportError| match why.field {
+        Some(field) => format!("field {field:?}: {}", why.cause),
+        None => why.cause.to_string(),
+    };
     let records = Importer::read_all(formats::Format::JsonLines, options, line.as_bytes());
-    Ok(records.map_err(|why| why.cause.to_string())?.pop().and_then(|record| record.value))
+    Ok(records.map_err(describe)?.pop().and_then(|record| record.value))
 }
 
 #[cfg(test)]

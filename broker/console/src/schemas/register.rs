@@ -61,7 +61,8 @@ async fn submit(cx: &Context, existing: &str, input: &Input) -> Result<Response>
     if input.check.is_some() {
         let request =
             Request::Compatibility { subject, version: None, schema, normalize: false, verbose: true };
-        return Ok(input.page(existing, Some(call!(cx, request => Incompatibilities)?)).into_response());
+        let faults = schema::readable_faults(&call!(cx, request => Incompatibilities)?);
+        return Ok(input.page(existing, Some(faults)).into_response());
     }
     let request =
         Request::Register { subject: subject.clone(), schema, normalize: false, view: View::default() };

@@ -4,6 +4,7 @@ use super::usage::Usage;
 use super::{LIST, subpage, tiers};
 use crate::prelude::*;
 use client::admin::{NewTopic, TIERED_CONFIG};
+use client::input::units;
 use model::time::Duration;
 use std::str::FromStr;
 
@@ -128,7 +129,7 @@ pub(super) async fn delete(
 }
 
 /// Waits a short time for this node to apply a change, so that the next page shows it.
-pub(super) async fn propagated<F: Future<Output = bool>>(cx: &Context, is_applied: impl Fn() -> F) {
+pub(crate) async fn propagated<F: Future<Output = bool>>(cx: &Context, is_applied: impl Fn() -> F) {
     let node = cx.session.node();
     let deadline = node.now() + PROPAGATION_TIMEOUT;
     while !is_applied().await && node.now() < deadline {
@@ -161,7 +162,7 @@ impl Create {
             if configs.iter().any(|(other, _)| other == name.trim()) {
                 return Err(format!("The config {} is set twice.", name.trim()));
             }
-            configs.push((name.trim().to_owned(), value.trim().to_owned()));
+            configs.push((name.trim().to_owned(), units::config_value(name.trim(), value.trim())));
         }
         Ok(NewTopic {
             name: self.name.trim().to_owned(),

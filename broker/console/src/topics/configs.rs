@@ -5,6 +5,7 @@ use super::{Tab, subpage, topic_page};
 use crate::partial;
 use crate::prelude::*;
 use client::admin::{ConfigChange, ConfigEntry, ConfigResource};
+use client::input::units;
 
 /// Larger values of a config in milliseconds or bytes stand for "no limit".
 const READABLE_MAX: i64 = 1 << 53;
@@ -46,6 +47,8 @@ pub(super) struct Input {
     value: String,
     /// The button that removes the topic's own value.
     reset: Option<String>,
+    /// Set by the page that has said what the change deletes.
+    confirmed: Option<String>,
 }
 
 pub(super) async fn list(cx: Context, Path(name): Path<String>, paging: Paging) -> Result<Page> {
@@ -72,21 +75,48 @@ pub(super) async fn change(
     Query(Name { name }): Query<Name>,
     Form(input): Form<Input>,
 ) -> Result<Response> {
-    let (config, value) = (row(&cx, &topic, &name).await?, input.value.trim());
+    let (config, value) = (row(&cx, &topic, &name).await?, units::config_value(&name, input.value.trim()));
     let (change, done) = match input.reset {
         Some(_) => (ConfigChange::Delete(name.clone()), format!("Reset {name} to the default.")),
-        None => (ConfigChange::Set(name.clone(), value.to_owned()), format!("Changed {name}.")),
+        None => (ConfigChange::Set(name.clone(), value.clone()), format!("Changed {name}.")),
     };
-    if let Err(why) =
-        cx.admin().await?.alter_configs(&ConfigResource::Topic(topic.clone()), &[change], false).await
-    {
-        let page = subpage(&name, &topic, &Edit { topic: &topic, config: &config, value });
+    let (mut admin, resource, changes) = (cx.admin().await?, ConfigResource::Topic(topic.clone()), [change]);
+    let losses = match input.confirmed {
+        Some(_) => Vec::new(),
+        None => admin.config_losses(&topic, &changes, format::bytes).await?,
+    };
+    if let Err(why) = admin.alter_configs(&resource, &changes, !losses.is_empty()).await {
+        let page = subpage(&name, &topic, &Edit { topic: &topic, config: &config, value: &input.value });
         return Ok(page.error(PageError::from(why).message).into_response());
+    }
+    if !losses.is_empty() {
+        return Ok(ask(&topic, &changes[0], &losses).into_response());
     }
     let is_applied =
         |now: Row| if input.reset.is_some() { !now.is_set } else { now.is_set && now.value == value };
     propagated(&cx, || async { row(&cx, &topic, &name).await.is_ok_and(is_applied) }).await;
     Ok(Redirect::to(format!("{}/configs", url::topic(&topic))).flash(done).into_response())
+}
+
+fn ask(topic: &str, change: &ConfigChange, losses: &[String]) -> Page {
+    let (name, list) = (change.name(), format!("{}/configs", url::topic(topic)));
+    let confirm = match change {
+        ConfigChange::Set(_, value) => {
+            let shown = readable(name, value).unwrap_or_else(|| value.clone());
+            Confirm::new(format!("Set {name} to {shown}?"), "Save and delete", list).field("value", value)
+        }
+        _ => Confirm::new(format!("Reset {name} to the default?"), "Reset and delete", list)
+            .field("value", "")
+            .field("reset", "true"),
+    };
+    let confirm =
+        losses.iter().fold(confirm, |confirm, loss| confirm.text(format!("The brokers then delete {loss}.")));
+    confirm
+        .text("This cannot be undone.")
+        .field("confirmed", "true")
+        .page()
+        .crumb("Topics", super::LIST)
+        .crumb(topic, url::topic(topic))
 }
 
 async fn row(cx: &Context, topic: &str, name: &str) -> Result<Row> {
@@ -112,8 +142,8 @@ fn readable(name: &str, value: &str) -> Option<String> {
         (unit, -2) if name.starts_with("local.retention.") => Some(format!("as retention.{unit}")),
         (unit, -1) if name.starts_with("remote.copy.lag.") => Some(format!("as local.retention.{unit}")),
         ("ms" | "bytes", -1 | READABLE_MAX..) => Some("no limit".into()),
-        ("ms", ms @ 1000..) => Some(format::duration_ms(ms)),
-        ("bytes", bytes @ 1024..) => Some(format::bytes(bytes)),
+        ("ms", ms @ 0..) => Some(format::duration_ms(ms)),
+        ("bytes", bytes @ 0..) => Some(format::bytes(bytes)),
         _ => None,
     }
 }

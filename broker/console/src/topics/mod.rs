@@ -2,11 +2,14 @@
 
 mod changes;
 mod configs;
+mod deletion;
 mod groups;
 mod list;
 mod partitions;
 mod tiers;
 mod usage;
+
+pub(crate) use changes::propagated;
 
 use crate::prelude::*;
 use client::admin::Moves;
@@ -23,6 +26,7 @@ pub(crate) fn routes() -> Router {
         .route("/console/topics/{topic}/configs", get(configs::list))
         .route("/console/topics/{topic}/config", get(configs::form).post(configs::change))
         .route("/console/topics/{topic}/add-partitions", get(changes::grow_form).post(changes::grow))
+        .route("/console/topics/{topic}/delete-records", get(deletion::preview).post(deletion::apply))
         .route("/console/topics/{topic}/delete", get(changes::confirm_deletion).post(changes::delete))
 }
 
@@ -53,7 +57,11 @@ pub(crate) fn topic_page(
     // Only brokers write to an internal topic.
     page = match is_internal(topic) {
         true => page.badge("Internal", "info"),
-        false => page.action("Produce", format!("{path}/produce")).danger("Delete", format!("{path}/delete")),
+        false => page
+            .action("Produce", format!("{path}/produce"))
+            .secondary("Copy records", url::with_query("/console/copies/new", &[("from", name)]))
+            .danger("Delete records", format!("{path}/delete-records"))
+            .danger("Delete", format!("{path}/delete")),
     };
     for (tab, label, suffix) in [
         (Tab::Records, "Records", ""),

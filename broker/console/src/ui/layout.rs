@@ -10,6 +10,7 @@ use http::Session;
 pub(crate) struct Viewer {
     principal: String,
     node: i32,
+    has_controller: bool,
     can_log_out: bool,
     path: String,
     pub flash: Option<String>,
@@ -18,7 +19,14 @@ pub(crate) struct Viewer {
 impl Viewer {
     pub fn new(session: &Session, can_log_out: bool, path: String, flash: Option<String>) -> Viewer {
         let (principal, node) = (session.identity().principal.to_string(), session.node().id());
-        Viewer { principal, node, can_log_out, path, flash }
+        Viewer {
+            principal,
+            node,
+            has_controller: session.node().has_active_controller(),
+            can_log_out,
+            path,
+            flash,
+        }
     }
 
     /// The sections that have pages.

@@ -128,6 +128,7 @@ impl IntoResponse for Page {
 }
 
 /// Sends the browser to another page, so that a reload does not repeat a change.
+#[derive(Clone)]
 pub(crate) struct Redirect {
     url: String,
     flash: Option<Flash>,

@@ -116,8 +116,9 @@ pub fn plan_round(input: &RoundInput, memory: &mut BalancerMemory) -> RoundOutco
     let started =
         balancer::next_moves(&cluster, &plan, Pace { per_broker: input.settings.moves_per_broker, total });
     memory.is_balancing = !started.is_empty() || !running.is_empty();
-    // A broker that has not responded may only be slow, and the requested run should still balance it.
-    let is_complete = image.brokers().all(|it| !it.is_active() || input.reports.contains_key(&it.id));
+    // A broker may only be slow or restarting, and the requested run should still balance it.
+    let is_complete =
+        !plan.is_paused() && image.brokers().all(|it| !it.is_active() || input.reports.contains_key(&it.id));
     let round = BalancerRound {
         changes: Vec::new(),
         ended: ended_directory_moves(&cluster, &state, &running),

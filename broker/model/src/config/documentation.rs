@@ -168,7 +168,7 @@ const BROKER: &[(&str, &str)] = &[
     ("connections.max.idle.ms", "How long a connection may be idle before it is closed, in milliseconds."),
     ("connections.max.reauth.ms", "The time after which a SASL client must log in again, in milliseconds; 0 for no limit."),
     ("controlled.shutdown.enable", "Whether a broker hands over its leaderships before it shuts down."),
-    ("controller.listener.names", "The names of the listeners that controllers use, separated by commas."),
+    ("controller.listener.names", "The names of the listeners that controllers use, separated by commas. A controller opens all of them, and every node connects to the first."),
     ("controller.quorum.append.linger.ms", "How long the metadata quorum leader accumulates records before it appends them, in milliseconds."),
     ("controller.quorum.auto.join.enable", "Whether a controller that is not a voter adds itself to a dynamic quorum."),
     ("controller.quorum.bootstrap.servers", "The addresses used to discover the metadata quorum: host:port, separated by commas."),
@@ -434,6 +434,7 @@ const BROKER: &[(&str, &str)] = &[
     ("ssl.truststore.password", "The password of the truststore."),
     ("ssl.truststore.type", "The format of the truststore: JKS, PKCS12 or PEM. Tidemark detects it from the contents."),
     ("super.users", "The principals that no ACL restricts, separated by semicolons."),
+    ("telemetry.max.bytes", "The maximum size of the metrics that a client pushes at a time, in bytes, also after decompression."),
     ("tidemark.balancer.decommissioned.brokers", "The brokers whose replicas the balancer moves to others. tidemark cluster \
         decommission sets it."),
     ("tidemark.balancer.disk.limit.percent", "The usage of a disk above which the balancer moves replicas away from it."),
@@ -457,6 +458,7 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.balancer.tolerance.percent", "The deviation from the mean bytes, replicas or leaders at which balancing begins. It \
         continues to half of that."),
     ("tidemark.cluster.id", "The cluster id with which a new log directory is formatted. A random id is generated if unset."),
+    ("tidemark.connect.url", "The REST address of the Kafka Connect cluster that the console shows. It may contain a user and a password."),
     ("tidemark.default.truststore.location", "The truststore for listeners and OAuth endpoints that have none, in place of the \
      system's certificate authorities. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS."),
     ("tidemark.default.truststore.password", "The password of tidemark.default.truststore.location."),

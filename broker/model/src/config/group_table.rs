@@ -64,9 +64,9 @@ pub(super) static GROUP: &[Entry] = &[
 
 #[rustfmt::skip]
 pub(super) static CLIENT_METRICS: &[Entry] = &[
-    Entry::client_metrics("interval.ms", Kind::Int, "300000").check(Check::Between(100, 3_600_000)),
-    Entry::client_metrics("match", Kind::List, "").check(Check::ClientMatch),
-    Entry::client_metrics("metrics", Kind::List, "").check(Check::ListOf { of: &[], empty: true }),
+    Entry::client_metrics("interval.ms", Kind::Int, "300000").check(Check::Between(100, 3_600_000)).obeyed(),
+    Entry::client_metrics("match", Kind::List, "").check(Check::ClientMatch).obeyed(),
+    Entry::client_metrics("metrics", Kind::List, "").check(Check::ListOf { of: &[], empty: true }).obeyed(),
 ];
 
 /// The attributes by which a subscription can select clients.

@@ -1,7 +1,7 @@
 //! How a node finds and joins the quorum, according to its settings.
 
 use super::static_configs::StaticConfigs;
-use super::{BrokerSettings, Endpoint};
+use super::{BrokerSettings, Endpoint, Listener};
 
 /// The host of a loopback endpoint, with one spelling for the addresses that `localhost` can have.
 fn loopback_host(endpoint: &Endpoint) -> &str {
@@ -40,10 +40,22 @@ impl BrokerSettings {
     /// The address of this node's controller listener for a voter set, from `controller.quorum.voters`,
     /// `advertised.listeners` or `listeners`. `None` if none of them gives a host.
     pub fn configured_controller_endpoint(&self) -> Option<Endpoint> {
-        let bound = self.controller_listeners.first()?;
-        let voter =
-            self.quorum_voters.iter().find(|voter| voter.id == self.node_id).map(|voter| &voter.endpoint);
-        let candidates = voter.into_iter().chain(self.advertised_as(&bound.name)).chain([&bound.endpoint]);
+        let voter = self.quorum_voters.iter().find(|voter| voter.id == self.node_id);
+        self.reachable_endpoint(self.controller_listeners.first()?, voter.map(|voter| &voter.endpoint))
+    }
+
+    /// The controller listeners after the first, each at its advertised or bound address, or else on `host`.
+    pub fn further_controller_listeners<'a>(&'a self, host: &'a str) -> impl Iterator<Item = Listener> + 'a {
+        self.controller_listeners.iter().skip(1).map(move |bound| {
+            let on_host = || Endpoint { host: host.to_owned(), port: bound.endpoint.port };
+            let endpoint = self.reachable_endpoint(bound, None).unwrap_or_else(on_host);
+            Listener { name: bound.name.clone(), endpoint }
+        })
+    }
+
+    fn reachable_endpoint(&self, bound: &Listener, preferred: Option<&Endpoint>) -> Option<Endpoint> {
+        let candidates =
+            preferred.into_iter().chain(self.advertised_as(&bound.name)).chain([&bound.endpoint]);
         candidates.into_iter().find(|at| !at.host.is_empty() && !at.is_wildcard()).cloned()
     }
 

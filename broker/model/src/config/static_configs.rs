@@ -164,7 +164,8 @@ impl StaticConfigs<'_> {
         let controllers = self.value("controller.listener.names").list();
         let controller =
             |listener: &Listener| controllers.iter().any(|c| c.eq_ignore_ascii_case(&listener.name));
-        let (for_controllers, for_clients) = all.into_iter().partition(controller);
+        let (mut for_controllers, for_clients): (Vec<_>, _) = all.into_iter().partition(controller);
+        for_controllers.sort_by_key(|it| controllers.iter().position(|c| c.eq_ignore_ascii_case(&it.name)));
         Ok((for_clients, for_controllers))
     }
 

@@ -142,7 +142,7 @@ static TABLE: &[(Origin, Treatment, &[&str])] = &[
         "controller.performance.always.log.threshold.ms", "controller.performance.sample.period.ms",
         "group.streams.topology.description.plugin.class", "kafka.metrics.polling.interval.secs",
         "kafka.metrics.reporters", "metric.reporters", "metrics.num.samples", "metrics.recording.level",
-        "metrics.sample.window.ms", "telemetry.max.bytes",
+        "metrics.sample.window.ms",
     ]),
     // Features that a client cannot use here: its request fails.
     (Kafka, Ignored, &[

@@ -1,9 +1,10 @@
 //! DescribeLogDirs (key 35) for no partitions, which Tidemark answers with further tagged fields: the open
-//! logs that are corrupt, and the state of tiered storage and of the schema registry. An empty field is
-//! omitted, and other brokers never send one.
+//! logs that are corrupt, the state of tiered storage and of the schema registry, and the result of a query.
+//! An empty field is omitted, and other brokers never send one.
 
 use super::describe_log_dirs::{DescribableLogDirTopic, DescribeLogDirsResult};
 use super::pair;
+use bytes::Bytes;
 
 /// The values of [`CorruptLog::obstacle`].
 pub mod obstacle {
@@ -23,7 +24,9 @@ records::message! {
     /// The DescribeLogDirs request.
     pub struct DescribeCorruptLogsRequest("1-5", flexible "2+") {
         /// Empty, or tiered topics without partitions.
-        topics: Vec<DescribableLogDirTopic>, "0+";
+        topics: Option<Vec<DescribableLogDirTopic>>, "0+", nullable("0+");
+        /// An `inspection::ClusterQuery` as JSON, or else empty. The response then has only its result.
+        query: Bytes, "2+", tag(10000, "2+"), ignorable;
     }
 
     /// The DescribeLogDirs response, with the further fields.
@@ -42,6 +45,8 @@ records::message! {
         tiered_logs: Vec<TieredLog>, "2+", tag(10002, "2+"), ignorable;
         /// Why the broker's schema registry cannot use `_schemas`, or else empty.
         registry_failure: String, "2+", tag(10003, "2+"), ignorable;
+        /// The result of the request's query, as JSON.
+        query_result: Bytes, "2+", tag(10004, "2+"), ignorable;
     }
 
     /// Both tiers of a partition. The last four fields are -1 until the leader knows its remote segments.
@@ -78,3 +83,10 @@ records::message! {
 }
 
 pair!(DescribeLogDirs: DescribeCorruptLogsRequest, DescribeCorruptLogsResponse);
+
+impl DescribeCorruptLogsRequest {
+    /// The request for these topics, without a query.
+    pub fn of(topics: Vec<DescribableLogDirTopic>) -> DescribeCorruptLogsRequest {
+        DescribeCorruptLogsRequest { topics: Some(topics), query: Bytes::new() }
+    }
+}

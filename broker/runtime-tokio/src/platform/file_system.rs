@@ -121,6 +121,21 @@ pub(crate) fn has_server_locks(file: &impl AsFd) -> bool {
     kind(file).is_some_and(|kind| [NFS, SMB, SMB2, CIFS].contains(&kind))
 }
 
+/// The type of the file system, or `other` for one that is rare under a broker.
+pub(crate) fn name(root: &impl AsFd) -> Option<&'static str> {
+    Some(match kind(root)? {
+        EXT4 => "ext4",
+        XFS => "xfs",
+        BTRFS => "btrfs",
+        OVERLAYFS => "overlay",
+        TMPFS => "tmpfs",
+        ZFS => "zfs",
+        NFS => "nfs",
+        SMB | SMB2 | CIFS => "smb",
+        _ => "other",
+    })
+}
+
 fn kind(file: &impl AsFd) -> Option<u64> {
     // On some architectures the field is signed and 32 bits wide.
     rustix::fs::fstatfs(file).ok().map(|stat| stat.f_type as u64 & 0xffff_ffff)

@@ -36,6 +36,7 @@ impl Platform for Linux {
         FileSystem {
             is_local: file_system::is_local(&root),
             is_remote: file_system::is_remote(&root),
+            name: file_system::name(&root),
             has_syncfs: true,
             syncfs_reports_errors: file_system::syncfs_reports_errors(&root),
         }

@@ -30,6 +30,8 @@ pub(crate) struct FileSystem {
     pub(crate) is_local: bool,
     /// Whether any call may wait for another machine or process.
     pub(crate) is_remote: bool,
+    /// Its type, such as `ext4`.
+    pub(crate) name: Option<&'static str>,
     /// Whether [`Platform::syncfs`] is supported.
     pub(crate) has_syncfs: bool,
     /// Whether that call reports all writeback errors.

@@ -51,8 +51,11 @@ struct Resolver {
     is_stored: bool,
     types: Vec<Type>,
     ids: BTreeMap<Name, TypeId>,
-    /// Names that were used but not yet defined. Their types are placeholders.
-    undefined: BTreeSet<Name>,
+    /// Names that were used but not yet defined, each with the first field that has used it, if any. Their
+    /// types are placeholders.
+    undefined: BTreeMap<Name, Option<String>>,
+    /// The field whose type is being read.
+    field: Option<String>,
     /// Later definitions of a name, each with the id of the first.
     repeated: Vec<(TypeId, Type)>,
 }
@@ -60,8 +63,9 @@ struct Resolver {
 impl Resolver {
     fn document(&mut self, text: &str) -> Result<TypeId, ParseError> {
         let root = self.read(&Tree::parse(text, true)?, "")?;
-        if let Some(name) = self.undefined.first() {
-            return Err(Invalid(format!("the type {:?} is not defined", name.full())));
+        if let Some((name, field)) = self.undefined.first_key_value() {
+            let used = field.as_ref().map(|field| format!(", but {field} has it")).unwrap_or_default();
+            return Err(Invalid(format!("the type {:?} is not defined{used}", name.full())));
         }
         for (first, again) in std::mem::take(&mut self.repeated) {
             if !self.same_definition(&self.types[first], &again) {
@@ -107,7 +111,8 @@ impl Resolver {
             return Ok(self.push(Type::new(kind)));
         }
         let name = bounded_name(text, namespace)?;
-        let defined = |name: &Name| self.ids.get(name).filter(|_| !self.undefined.contains(name)).copied();
+        let defined =
+            |name: &Name| self.ids.get(name).filter(|_| !self.undefined.contains_key(name)).copied();
         let found = defined(&name).or_else(|| defined(&Name::new(text, "")));
         Ok(found.unwrap_or_else(|| self.reserve(&name)))
     }
@@ -117,7 +122,7 @@ impl Resolver {
         self.ids.get(name).copied().unwrap_or_else(|| {
             let id = self.push(Type::new(Kind::Null));
             self.ids.insert(name.clone(), id);
-            self.undefined.insert(name.clone());
+            self.undefined.insert(name.clone(), self.field.clone());
             id
         })
     }
@@ -139,7 +144,7 @@ impl Resolver {
             self.aliases(tree, &owner)?.into_iter().map(|alias| bounded_name(&alias, name.namespace()));
         let aliases = distinct(aliases.collect::<Result<_, _>>()?);
         // As in Java, a record counts as defined only after its fields.
-        let is_first = self.undefined.remove(&name);
+        let is_first = self.undefined.remove(&name).is_some();
         let named = Named { name, doc: tree.text_at("doc").map(str::to_owned), aliases };
         let defined = Type { named: Some(Box::new(named)), ..annotated(kind, tree) };
         if is_first {
@@ -166,7 +171,9 @@ impl Resolver {
         let name = required_text(tree, "name", &format!("every field of {record}"))?;
         check_length(name)?;
         let owner = format!("the field {name:?} of {record}");
+        let outer = self.field.replace(owner.clone());
         let type_id = self.read(required(tree, "type", &owner)?, namespace)?;
+        self.field = outer;
         let order = tree.get("order").map(|order| order.as_text().unwrap_or_default().to_ascii_lowercase());
         let order = match order.as_deref() {
             None | Some("ascending") => None,

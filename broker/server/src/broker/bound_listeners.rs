@@ -15,7 +15,7 @@ pub(super) struct Listeners<L> {
     pub clients: Vec<(L, SocketAddr)>,
     /// The ports of `tidemark.http.listeners`.
     pub http_only: Vec<(L, Port)>,
-    /// One at most.
+    /// In the order of `controller.listener.names`.
     pub controllers: Vec<(L, SocketAddr)>,
 }
 
@@ -48,7 +48,7 @@ impl<L: Listener> Listeners<L> {
                 .http_only
                 .push((socket, Port { listener_type: ListenerType::Broker, listener, is_http_only: true }));
         }
-        for listener in settings.controller_listeners.iter().take(1).filter(|_| settings.roles.controller) {
+        for listener in settings.controller_listeners.iter().filter(|_| settings.roles.controller) {
             bound.controllers.push(bind(rt, &listener.endpoint).await?);
         }
         Ok(bound)

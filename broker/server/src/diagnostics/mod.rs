@@ -4,9 +4,11 @@
 //! Everything is in memory and bounded. Recording starts no task, draws no random value and reports no event,
 //! so it does not change a simulated run. `inspection` reads the records.
 
+pub(crate) mod clients;
 pub(crate) mod connections;
 pub(crate) mod counts;
 mod metadata_changes;
+pub(crate) mod meter;
 pub(crate) mod ring;
 pub(crate) mod samples;
 pub(crate) mod timeline;
@@ -58,6 +60,7 @@ impl Diagnostics {
     }
 }
 
-fn truncated(name: &str) -> &str {
+/// The part that is kept of a name that a client chooses.
+pub(crate) fn truncated(name: &str) -> &str {
     &name[..name.floor_char_boundary(NAME_BYTES_MAX)]
 }

@@ -131,6 +131,9 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::SaslAuthenticate, Acl::None)
         .on_broker(Local(handler!(sync admin::sasl::authenticate)))
         .on_controller(ControllerRoute::Local(handler!(sync admin::sasl::authenticate))),
+    // The metrics of clients.
+    api(ApiKey::GetTelemetrySubscriptions, Acl::None).on_broker(Stateful(stateful!(admin::telemetry::get_subscriptions))),
+    api(ApiKey::PushTelemetry, Acl::None).on_broker(Stateful(stateful!(admin::telemetry::push))),
     // Reads of this node's metadata image.
     api(ApiKey::ApiVersions, Acl::None)
         .on_broker(BrokerRoute::Dispatcher)

@@ -4,7 +4,7 @@ use super::api_spec::{ApiSpec, PendingMemory};
 use super::common::{ListenerType, RequestContext, RequestError};
 use super::{api_table, bind_session, handover, inspect};
 use crate::context::Context;
-use crate::diagnostics::connections::ConnectionStats;
+use crate::diagnostics::connections::{ConnectionStats, ConnectionTable};
 use crate::handlers::controller::broker_heartbeat;
 use crate::security::Access;
 use crate::support::principal::Principal;
@@ -88,14 +88,11 @@ impl ParsedRequest {
     }
 
     /// Counts the request in its connection's statistics.
-    pub fn count(&self, stats: &ConnectionStats, is_follower: bool, arrived: Instant) {
+    pub fn count(&self, table: &ConnectionTable, stats: &ConnectionStats, arrived: Instant) {
         let client_id = self.header.client_id.as_deref().unwrap_or_default();
         // The frame does not include its length prefix.
         let bytes = size_of::<i32>() + self.frame.len();
-        stats.activity.with(|activity| {
-            activity.received((self.api, self.version), client_id, bytes, arrived);
-            activity.is_follower = is_follower;
-        });
+        table.count(stats, (self.api, self.version), client_id, bytes, arrived);
     }
 
     /// The memory pool of the request on this type of listener.

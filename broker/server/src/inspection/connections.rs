@@ -2,7 +2,6 @@
 
 use crate::diagnostics::connections::{ConnectionStats, ConnectionTable};
 use inspection::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, ConnectionQuery, Connections};
-use model::time::Duration;
 use model::{BrokerId, Instant};
 use serde::{Deserialize, Serialize};
 
@@ -44,8 +43,7 @@ pub(super) fn merge(parts: impl Iterator<Item = NodeConnections>, query: &Connec
 
 fn describe(stats: &ConnectionStats, node: &Node<'_>, includes_followers: bool) -> Option<Connection> {
     let activity = stats.activity.with(|it| (includes_followers || !it.is_follower).then(|| it.clone()))?;
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let since = |then: Instant| millis(node.now.since(then));
+    let since = |then: Instant| super::millis_since(then, node.now);
     Some(Connection {
         node: node.id.0,
         address: activity.address,
@@ -56,10 +54,10 @@ fn describe(stats: &ConnectionStats, node: &Node<'_>, includes_followers: bool) 
         age_ms: since(activity.opened),
         idle_ms: since(activity.last_active),
         last_request: activity.last_request,
-        requests: activity.requests,
-        bytes_in: activity.bytes_in,
-        bytes_out: stats.bytes_out.get(),
-        throttled_ms: millis(activity.throttled),
+        requests: activity.meter.total.requests,
+        bytes_in: activity.meter.total.bytes_in,
+        bytes_out: activity.meter.total.bytes_out,
+        throttled_ms: activity.meter.total.throttled_ms,
         is_throttled: activity.muted_until > node.now,
     })
 }

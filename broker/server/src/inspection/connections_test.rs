@@ -13,9 +13,8 @@ fn open(
     requests: usize,
 ) -> (Arc<ConnectionStats>, Registration) {
     let stats = Arc::new(ConnectionStats::new(([10, 0, 0, 7], 0).into(), 0));
-    let registration = table.register(stats.clone(), 4000, Instant(SECOND));
-    (0..requests)
-        .for_each(|_| stats.activity.with(|it| it.received((0, 9), client_id, 10, Instant(2 * SECOND))));
+    let registration = table.register(stats.clone(), 4000, || Instant(SECOND));
+    (0..requests).for_each(|_| table.count(&stats, (0, 9), client_id, 10, Instant(2 * SECOND)));
     (stats, registration)
 }
 
@@ -33,8 +32,8 @@ fn all() -> ConnectionQuery {
 fn connection_is_listed_with_its_totals_until_it_closes() {
     let table = Arc::default();
     let (stats, registration) = open(&table, "app", 3);
-    stats.bytes_out.add(7);
     stats.activity.with(|it| {
+        it.responded(7, 0, Instant(2 * SECOND));
         it.set_software("librdkafka", "2.3.0");
         it.set_software("", "");
         it.muted(Instant(2 * SECOND), Instant(6 * SECOND));

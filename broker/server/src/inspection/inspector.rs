@@ -1,17 +1,19 @@
-//! The calls of `http::inspection`: which nodes each one queries.
+//! The calls of `http::inspection` and the queries of clients: which nodes each one queries.
 
 use super::authorization::{Subject, authorize};
 use super::messages::{Query, Reply};
 use super::peers::{Peers, TIMEOUT};
-use super::{connections, history, replicas, respond, timeline};
-use crate::context::Context;
+use super::{clients, connections, history, replicas, respond, timeline};
+use crate::context::{ClusterQueries, Context};
 use crate::registry::Caller;
 use crate::security::Access;
 use crate::support::principal::Principal;
-use http::Identity;
+use crate::telemetry;
 use http::inspection::{DroppedDeadLetters, Inspected, Inspection, InspectionError};
+use http::{BoxFuture, Identity};
 use inspection::{
-    ConnectionQuery, Connections, History, PartitionReplicas, ShareGroupInFlight, Timeline, TimelineQuery,
+    Clients, ClusterQuery, ConnectionQuery, Connections, History, Nodes, PartitionReplicas,
+    ShareGroupInFlight, Telemetry, Timeline, TimelineQuery,
 };
 use kraft::node_security::NodeSecurity;
 use model::{BrokerId, CollectByInsert, PartitionIndex};
@@ -24,7 +26,7 @@ use tokio::sync::Semaphore;
 /// Maximum calls in progress, each of which has a connection to every node. Further calls wait.
 const CALLS_MAX: usize = 16;
 
-/// Inspects the cluster for the HTTP clients of this broker.
+/// Inspects the cluster for the clients of this broker.
 pub(crate) struct Inspector<R: Runtime> {
     context: Arc<Context>,
     peers: Arc<Peers<R>>,
@@ -62,6 +64,13 @@ impl<R: Runtime> Inspector<R> {
         self.context.image().brokers().map(|broker| broker.id).collect_by_insert()
     }
 
+    /// The brokers and the voters.
+    fn nodes(&self) -> BTreeSet<BrokerId> {
+        let mut nodes = self.brokers();
+        nodes.extend(self.context.replicas.controllers.load().voters().keys());
+        nodes
+    }
+
     /// Sends `query` to `nodes` concurrently. `part` returns `None` for a reply of the wrong kind.
     async fn gather<T>(
         &self,
@@ -88,6 +97,43 @@ impl<R: Runtime> Inspector<R> {
         }
         let silent = nodes.iter().map(|node| node.0).filter(|node| !replies.contains_key(node)).collect();
         Parts { replies, silent }
+    }
+}
+
+impl<R: Runtime> ClusterQueries for Inspector<R> {
+    fn run(&self, caller: Caller, access: Access, query: ClusterQuery) -> BoxFuture<'_, Vec<u8>> {
+        Box::pin(async move {
+            let (client, brokers) = (Authorized { caller, access }, self.brokers());
+            let json = match query {
+                ClusterQuery::Clients(query) => {
+                    let part = |reply| if let Reply::Clients(part) = reply { Some(part) } else { None };
+                    let each = Query::Clients(clients::part_query(&query, brokers.len()));
+                    let Parts { replies, silent } = self.gather(&client, brokers, each, part).await;
+                    let merged = clients::merge(replies.into_values().collect(), &query);
+                    serde_json::to_vec(&Clients { silent, ..merged })
+                }
+                ClusterQuery::Telemetry { user, client_id } => {
+                    let part = |reply| if let Reply::Telemetry(part) = reply { Some(part) } else { None };
+                    let each = Query::Telemetry { user, client_id };
+                    let Parts { replies, silent } = self.gather(&client, brokers, each, part).await;
+                    serde_json::to_vec(&Telemetry { silent, ..telemetry::merge(replies.into_values()) })
+                }
+                ClusterQuery::Nodes => {
+                    let part = |reply| if let Reply::Node(part) = reply { Some(part) } else { None };
+                    let asked = self.context.wall().0;
+                    let Parts { replies, silent } =
+                        self.gather(&client, self.nodes(), Query::Node, part).await;
+                    let (mut nodes, answered) =
+                        (Vec::from_iter(replies.into_values()), self.context.wall().0);
+                    for node in &mut nodes {
+                        node.clock_offset_ms =
+                            node.wall_ms.saturating_sub(node.wall_ms.max(asked).min(answered));
+                    }
+                    serde_json::to_vec(&Nodes { nodes, silent })
+                }
+            };
+            json.expect("a result has no maps")
+        })
     }
 }
 
@@ -171,10 +217,8 @@ impl<R: Runtime> Inspection for Inspector<R> {
     fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline> {
         Box::pin(async move {
             let client = self.authorize(identity, Subject::Timeline(&query))?;
-            let mut nodes = self.brokers();
-            nodes.extend(self.context.replicas.controllers.load().voters().keys());
             let part = |reply| if let Reply::Timeline(part) = reply { Some(part) } else { None };
-            let events = self.gather(&client, nodes, Query::Timeline(query.clone()), part);
+            let events = self.gather(&client, self.nodes(), Query::Timeline(query.clone()), part);
             let has_disks = timeline::selects_disks(&client.access, &query);
             let brokers = if has_disks { self.brokers() } else { BTreeSet::new() };
             let part = |reply| if let Reply::DiskChanges(part) = reply { Some(part) } else { None };

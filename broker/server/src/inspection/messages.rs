@@ -8,7 +8,9 @@ use super::timeline::NodeTimeline;
 use crate::cluster::forwarding::envelope;
 use crate::diagnostics::samples::Sample;
 use crate::registry::Caller;
-use inspection::{ConnectionQuery, PartitionInFlight, ReplicaLog, TimelineQuery};
+use inspection::{
+    ClientQuery, Clients, ConnectionQuery, NodeFacts, PartitionInFlight, ReplicaLog, Telemetry, TimelineQuery,
+};
 use model::Uuid;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use serde::{Deserialize, Serialize};
@@ -26,6 +28,9 @@ pub(crate) enum Query {
     ShareGroup(String),
     DiskChanges,
     DroppedDeadLetters(String),
+    Clients(ClientQuery),
+    Telemetry { user: String, client_id: String },
+    Node,
 }
 
 /// A node's response to the [`Query`] of the same name.
@@ -40,6 +45,9 @@ pub(crate) enum Reply {
     /// Each has its time in milliseconds, and whether the disk became full.
     DiskChanges(Vec<(i64, bool)>),
     DroppedDeadLetters(u64),
+    Clients(Clients),
+    Telemetry(Telemetry),
+    Node(NodeFacts),
 }
 
 impl Query {

@@ -6,10 +6,12 @@
 //! ```
 
 mod authorization;
+mod clients;
 mod connections;
 mod history;
 mod inspector;
 mod messages;
+mod nodes;
 mod peers;
 mod replicas;
 pub(crate) mod sampler;
@@ -21,6 +23,7 @@ pub(crate) use messages::{Query, Reply, split_request};
 
 use crate::context::Context;
 use crate::security::Access;
+use model::Instant;
 
 /// This node's part of the result of an authorized query.
 pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -> Reply {
@@ -36,6 +39,14 @@ pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -
                 connections::Node { id: context.settings.node_id, listeners: &listeners, now: context.now() };
             Reply::Connections(connections::select(&diagnostics.connections, &node, query))
         }
+        Query::Clients(query) => {
+            let now = context.now();
+            Reply::Clients(clients::select(&diagnostics.connections.clients(now), query, now))
+        }
+        Query::Telemetry { user, client_id } => {
+            Reply::Telemetry(context.telemetry.of_client(user, client_id, context.now()))
+        }
+        Query::Node => Reply::Node(nodes::local(context)),
         Query::ShareGroup(group) => Reply::ShareGroup(share_groups::local(context, access, group).await),
         Query::DroppedDeadLetters(group) => {
             Reply::DroppedDeadLetters(context.shares.started().map_or(0, |it| it.dropped_dead_letters(group)))
@@ -49,4 +60,8 @@ pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -
             Reply::Timeline(timeline::select(diagnostics.timeline.recorded(), access, query))
         }
     }
+}
+
+fn millis_since(then: Instant, now: Instant) -> u64 {
+    u64::try_from(now.since(then).as_millis()).unwrap_or(u64::MAX)
 }

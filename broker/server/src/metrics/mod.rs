@@ -8,6 +8,7 @@
 
 mod balancer;
 mod certificates;
+mod clients;
 mod disk;
 mod groups;
 mod http;
@@ -81,6 +82,11 @@ pub async fn page(
     certificates::write(&mut text, context);
     network::write_errors(&mut text, &context.diagnostics.errors);
     network::write_connections(&mut text, context);
+    // A restricted reader may not describe the cluster, and so not its clients.
+    if reader.is_none() {
+        clients::write_traffic(&mut text, context);
+        clients::write_pushed(&mut text, context);
+    }
     disk::write_space(&mut text, context);
     log_dirs::write(&mut text, context);
     scrub::write(&mut text, &context.shards.scrub);

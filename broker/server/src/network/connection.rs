@@ -81,7 +81,7 @@ impl Port {
     pub(super) fn secured_listener(self, context: &Context) -> Option<Arc<SecuredListener>> {
         match self.listener_type {
             ListenerType::Broker => context.logins.broker_listeners[self.listener].clone(),
-            ListenerType::Controller => context.logins.controller_listener.clone(),
+            ListenerType::Controller => context.logins.controller_listeners[self.listener].clone(),
         }
     }
 }
@@ -166,8 +166,10 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
     mut session: Option<Box<Session>>,
     mut connection: ConnectionState,
 ) -> Option<Box<HttpConnection>> {
-    let _registration = (listener_type == ListenerType::Broker)
-        .then(|| context.diagnostics.connections.register(connection.stats.clone(), peer.port(), rt.now()));
+    let _registration = (listener_type == ListenerType::Broker).then(|| {
+        let rt = rt.clone();
+        context.diagnostics.connections.register(connection.stats.clone(), peer.port(), move || rt.now())
+    });
     let (reader, writer) = stream.into_split();
     let (queue, responses) = mpsc::channel(IN_FLIGHT_MAX);
     let mut reader =

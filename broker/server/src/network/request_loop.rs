@@ -231,7 +231,8 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
         arrived: Instant,
     ) -> Result<(), CloseReason> {
         let parsed = handlers::parse(frame).map_err(CloseReason::Malformed)?;
-        parsed.count(&connection.stats, connection.is_follower, arrived);
+        parsed.count(&self.context.diagnostics.connections, &connection.stats, arrived);
+        let was_follower = connection.is_follower;
         let mut pending_bytes = parsed.retained_bytes();
         let mut permit = self.await_turn(&parsed, &mut lease).await?;
         let RequestLoop { rt, context, listener_type, peer, ref budget, ref queue, .. } = *self;
@@ -245,6 +246,9 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
         let (api, version) = (parsed.api, parsed.version);
         let applied = handlers::apply(context, connection, parsed, arrived).await;
         drop(std::mem::take(&mut connection.memory));
+        if connection.is_follower != was_follower {
+            connection.stats.activity.with(|activity| activity.is_follower = connection.is_follower);
+        }
         let outcome = applied.map_err(CloseReason::Malformed)?;
         if let Outcome::Ready(Ok(response)) = &outcome {
             pending_bytes = response.parts.iter().map(Bytes::len).sum();

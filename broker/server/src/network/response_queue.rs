@@ -79,6 +79,8 @@ impl AppliedRequest {
 struct HeldResponses {
     parts: Vec<Bytes>,
     bytes: usize,
+    /// How many of them have an error.
+    errors: u64,
     /// The version and the arrival of each request.
     requests: Vec<(i16, Instant)>,
 }
@@ -152,6 +154,7 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                         }
                     };
                 self.context.diagnostics.errors.count(api, &errors);
+                held.errors += u64::from(!errors.is_empty());
                 for event in events {
                     rt.report(event);
                 }
@@ -168,7 +171,9 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                 }
                 parts.splice(..0, std::mem::take(&mut held.parts));
                 let thread_time = charge.as_mut().map(|charge| &mut charge.thread_time);
-                let written = self.write(Unwritten::new(parts, files), lease, is_node);
+                let unwritten = Unwritten::new(parts, files);
+                self.stats.activity.with(|it| it.responded(unwritten.bytes(), held.errors, rt.now()));
+                let written = self.write(unwritten, lease, is_node);
                 if !measured(pin!(written), thread_time, || rt.now()).await {
                     return false;
                 }
@@ -191,9 +196,8 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
     /// any other long response is charged here.
     async fn write(&mut self, mut rest: Unwritten, mut lease: Option<Lease>, is_node: bool) -> bool {
-        let Responder { rt, writer, context, peer, history, stats, idle_max } = self;
+        let Responder { rt, writer, context, peer, history, idle_max, .. } = self;
         let bytes = rest.bytes();
-        stats.bytes_out.add(bytes as u64);
         match &mut lease {
             Some(lease) => lease.resize(bytes),
             None if bytes > UNPOOLED_BYTES => {

@@ -25,8 +25,8 @@ const JAAS_BYTES_MAX: usize = 16 << 20;
 pub struct Logins {
     /// In the order of `listeners`. `None` for a PLAINTEXT listener.
     pub broker_listeners: Vec<Option<Arc<SecuredListener>>>,
-    /// The controller listener, if the node has one and it is not PLAINTEXT.
-    pub controller_listener: Option<Arc<SecuredListener>>,
+    /// The same for the controller listeners, in the order of `controller.listener.names`.
+    pub controller_listeners: Vec<Option<Arc<SecuredListener>>>,
     /// The limits on clients that have not logged in.
     pub limits: LoginLimits,
     /// `connection.failed.authentication.delay.ms`.
@@ -63,15 +63,15 @@ impl Logins {
     ) -> Result<(Logins, LoginTasks), Vec<String>> {
         let security = settings.security();
         let brokers = if settings.roles.broker { &settings.listeners[..] } else { &[] };
-        let controller = settings.controller_listeners.first().filter(|_| settings.roles.controller);
-        let uses_sasl = brokers.iter().chain(controller).any(|it| security.protocol(&it.name).uses_sasl());
+        let controllers = if settings.roles.controller { &settings.controller_listeners[..] } else { &[] };
+        let uses_sasl = brokers.iter().chain(controllers).any(|it| security.protocol(&it.name).uses_sasl());
         let jaas_file =
             if uses_sasl { read_jaas_file(rt, &security).await.map_err(|it| vec![it])? } else { None };
         let has_peers = settings.other_controllers().next().is_some() || !settings.roles.controller;
-        let may_have_other_brokers = has_peers || controller.is_some();
+        let may_have_other_brokers = has_peers || !controllers.is_empty();
         let (mut listeners, mut refreshers, mut stores) = (Vec::new(), Vec::new(), Vec::new());
         let (mut errors, http_listeners) = (Vec::new(), settings.http().listeners);
-        for listener in brokers.iter().chain(controller) {
+        for listener in brokers.iter().chain(controllers) {
             let own = security.listener(&listener.name);
             let is_between_nodes = own.name == security.inter_broker_listener && may_have_other_brokers
                 || own.name == security.controller_listener && has_peers;
@@ -98,7 +98,7 @@ impl Logins {
             }
         }
         let remote = security.listener(&security.controller_listener);
-        if has_peers && remote.protocol.uses_tls() && controller.is_none_or(|own| own.name != remote.name) {
+        if has_peers && remote.protocol.uses_tls() && controllers.iter().all(|own| own.name != remote.name) {
             match Stores::new(rt, remote, None, true).await {
                 Ok(outgoing) => stores.push(outgoing),
                 Err(error) => errors.push(format!("listener {}: {error}", security.controller_listener)),
@@ -109,7 +109,7 @@ impl Logins {
         }
         let (reloads, reloader) = StoreReloader::new(settings.node_id, stores);
         let logins = Logins {
-            controller_listener: listeners.split_off(brokers.len()).pop().flatten(),
+            controller_listeners: listeners.split_off(brokers.len()),
             broker_listeners: listeners,
             limits: LoginLimits::new(settings.shards),
             failure_delay: Duration::from_millis(security.failed_login_delay_ms),
@@ -126,7 +126,7 @@ impl Logins {
 
     /// The listeners whose protocol is not PLAINTEXT.
     pub fn secured(&self) -> impl Iterator<Item = &SecuredListener> {
-        self.broker_listeners.iter().chain([&self.controller_listener]).filter_map(Option::as_deref)
+        self.broker_listeners.iter().chain(&self.controller_listeners).filter_map(Option::as_deref)
     }
 }
 

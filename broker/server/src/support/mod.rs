@@ -6,6 +6,7 @@ pub(crate) mod fd_budget;
 pub(crate) mod frame_pool;
 pub(crate) mod incidents;
 pub(crate) mod principal;
+pub(crate) mod re2;
 pub(crate) mod request_memory;
 #[cfg(test)]
 #[path = "image_fixture_test.rs"]

@@ -76,6 +76,8 @@ static ALL: &[Schemas] = &[
     of::<m::initialize_share_group_state::InitializeShareGroupStateRequest>(),
     of::<m::join_group::JoinGroupRequest>(),
     of::<m::leave_group::LeaveGroupRequest>(),
+    of::<m::get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest>(),
+    of::<m::push_telemetry::PushTelemetryRequest>(),
     of::<m::list_config_resources::ListConfigResourcesRequest>(),
     of::<m::list_groups::ListGroupsRequest>(),
     of::<m::list_offsets::ListOffsetsRequest>(),

@@ -1,6 +1,6 @@
 //! `tidemark configs`: shows and changes the configs of topics, brokers, loggers and groups.
 
-use super::report::{Output, Report, Table, failure, optional, waiting_for_brokers};
+use super::report::{Output, Report, Table, failure, format_size, optional, waiting_for_brokers};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
@@ -10,6 +10,7 @@ use clap::{Args, Subcommand, value_parser};
 use client::admin::{Admin, AdminError, ConfigChange, ConfigEntry, ConfigResource, DEAD_LETTER_TOPIC_CONFIG};
 use model::config::{Effect, Lookup, Scope, lookup};
 use serde_json::json;
+use std::io::{self, IsTerminal};
 
 /// Options of `tidemark configs`.
 #[derive(Debug, Args)]
@@ -48,9 +49,8 @@ pub enum Command {
         /// The configs.
         #[arg(required = true, value_name = "KEY")]
         keys: Vec<String>,
-        /// Only let the broker check the change.
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        care: Care,
     },
     /// Add items to configs that are lists.
     Append(Values),
@@ -67,9 +67,19 @@ pub struct Values {
     /// 7d or 10GB.
     #[arg(required = true, value_name = "KEY=VALUE", value_parser = parse_pair)]
     pairs: Vec<(String, String)>,
-    /// Only let the broker check the change.
+    #[command(flatten)]
+    care: Care,
+}
+
+/// The options that guard a change.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Care {
+    /// Only let the broker check the change, and show what it would delete.
     #[arg(long)]
     dry_run: bool,
+    /// On a terminal, do not ask before a change that deletes records.
+    #[arg(short, long)]
+    yes: bool,
 }
 
 /// The options that name a resource. They are those of `kafka-configs`.
@@ -115,16 +125,16 @@ pub fn run(arguments: &Arguments, options: &Configs) -> Result<(), Exit> {
                 Command::Describe { resource, keys, all } => {
                     return describe(admin, &resource.named(), keys, *all).await;
                 }
-                Command::Delete { resource, keys, dry_run } => {
+                Command::Delete { resource, keys, care } => {
                     let changes = keys.iter().cloned().map(ConfigChange::Delete).collect();
-                    return alter(admin, &resource.named(), changes, *dry_run).await;
+                    return alter(admin, &resource.named(), changes, *care).await;
                 }
                 Command::Set(values) => (values, ConfigChange::Set),
                 Command::Append(values) => (values, ConfigChange::Append),
                 Command::Subtract(values) => (values, ConfigChange::Subtract),
             };
             let changes = values.pairs.iter().cloned().map(|(key, value)| change(key, value)).collect();
-            alter(admin, &values.resource.named(), changes, values.dry_run).await
+            alter(admin, &values.resource.named(), changes, values.care).await
         };
         options.output.print(bootstrap::with_progress(&rt, waiting_for_brokers, running).await?)
     })
@@ -168,12 +178,25 @@ async fn alter(
     admin: &mut Admin,
     resource: &ConfigResource,
     changes: Vec<ConfigChange>,
-    dry_run: bool,
+    Care { dry_run, yes }: Care,
 ) -> Result<Report, Exit> {
     let keys: Vec<&str> = changes.iter().map(ConfigChange::name).collect();
-    if let Err(error) = admin.alter_configs(resource, &changes, dry_run).await {
-        return Err(with_suggestion(resource_error(resource, &error), resource, &keys));
+    let failed = |error| with_suggestion(resource_error(resource, &error), resource, &keys);
+    let losses = match resource {
+        // The broker reports a missing topic or a missing right when it gets the change.
+        ConfigResource::Topic(name) => {
+            admin.config_losses(name, &changes, format_size).await.unwrap_or_default()
+        }
+        _ => Vec::new(),
+    };
+    if !losses.is_empty() {
+        admin.alter_configs(resource, &changes, true).await.map_err(failed)?;
+        losses.iter().for_each(|loss| eprintln_escaped!("with this change, the brokers delete {loss}"));
+        if !dry_run && !yes && io::stdin().is_terminal() && io::stderr().is_terminal() && !is_confirmed() {
+            return Err(Exit::Client("nothing was changed".to_owned()));
+        }
     }
+    admin.alter_configs(resource, &changes, dry_run).await.map_err(failed)?;
     if changes.iter().all(|change| !matches!(change, ConfigChange::Delete(_))) {
         warn_of_ignored(resource, &keys);
     }
@@ -189,7 +212,12 @@ async fn alter(
     }
     let verb = if dry_run { "would change" } else { "changed" };
     let line = format!("{verb} {} on {resource}", keys.join(", "));
-    Ok(Report::lines([line], json!({"keys": keys, "executed": !dry_run})))
+    Ok(Report::lines([line], json!({"keys": keys, "executed": !dry_run, "deletes": losses})))
+}
+
+fn is_confirmed() -> bool {
+    eprint!("This cannot be undone. Type yes to continue: ");
+    io::stdin().lines().next().is_some_and(|line| line.is_ok_and(|line| line.trim() == "yes"))
 }
 
 fn resource_error(resource: &ConfigResource, error: &AdminError) -> Exit {
@@ -203,7 +231,7 @@ fn scope(resource: &ConfigResource) -> Option<Scope> {
     match resource {
         ConfigResource::Topic(_) => Some(Scope::Topic),
         ConfigResource::Broker(_) | ConfigResource::BrokerDefaults => Some(Scope::Broker),
-        ConfigResource::BrokerLoggers(_) | ConfigResource::Group(_) => None,
+        _ => None,
     }
 }
 

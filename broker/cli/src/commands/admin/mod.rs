@@ -2,9 +2,12 @@
 
 pub(crate) mod acls;
 mod balancing;
+pub(crate) mod clients;
 pub(crate) mod cluster;
 pub(crate) mod configs;
+pub(crate) mod connectors;
 mod directories;
+pub(crate) mod doctor;
 pub(crate) mod groups;
 mod progress_bar;
 pub(crate) mod quotas;

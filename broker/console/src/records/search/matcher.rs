@@ -1,10 +1,12 @@
 //! Compares a record with the key and the text of a search.
 //!
 //! A key or value that has a schema is searched as its decoded text, because its bytes contain any letters.
+//! In JSON, an escape such as `\u00e9` is compared as the character that it stands for.
 
 use crate::records::decode::{Named, Schemas, Side, bytes_of};
 use memchr::memmem::Finder;
 use records::batch::Record;
+use serde::de::IgnoredAny;
 
 /// The default matches every record.
 #[derive(Default)]
@@ -15,22 +17,21 @@ pub(crate) struct Matcher {
 }
 
 struct Text {
-    finder: Finder<'static>,
+    /// The text as it was typed, and without its escapes if it has any.
+    finders: Vec<Finder<'static>>,
     ignores_case: bool,
-    /// The last input in lower case. It is kept for its memory.
-    lowered: Vec<u8>,
+    unescapes: bool,
+    /// The last input with its case folded. It is kept for its memory.
+    folded: Vec<u8>,
 }
 
 impl Matcher {
     /// A record matches if its key is `key`, and its key, its value or a header contains `text`. An empty
-    /// condition always holds. `ignores_case` applies to the ASCII letters of `text`.
+    /// condition always holds.
     pub fn new(key: &str, text: &str, ignores_case: bool, decodes: bool) -> Matcher {
-        let ignores_case = ignores_case && text.bytes().any(|byte| byte.is_ascii_alphabetic());
-        let needle = if ignores_case { text.to_ascii_lowercase() } else { text.to_owned() };
-        let finder = Finder::new(&needle).into_owned();
         Matcher {
             key: (!key.is_empty()).then(|| key.to_owned()),
-            text: (!text.is_empty()).then_some(Text { finder, ignores_case, lowered: Vec::new() }),
+            text: (!text.is_empty()).then(|| Text::new(text, ignores_case, decodes)),
             decodes,
         }
     }
@@ -68,13 +69,59 @@ impl Matcher {
 }
 
 impl Text {
+    fn new(text: &str, ignores_case: bool, unescapes: bool) -> Text {
+        let ignores_case = ignores_case && text.chars().any(char::is_alphabetic);
+        let forms = [Some(text.as_bytes().to_vec()), unescapes.then(|| unescaped(text.as_bytes())).flatten()];
+        let finders = forms.into_iter().flatten().map(|mut needle| {
+            if ignores_case {
+                fold_case(&std::mem::take(&mut needle), &mut needle);
+            }
+            Finder::new(&needle).into_owned()
+        });
+        Text { finders: finders.collect(), ignores_case, unescapes, folded: Vec::new() }
+    }
+
     fn is_in(&mut self, bytes: &[u8]) -> bool {
-        if !self.ignores_case {
-            return self.finder.find(bytes).is_some();
+        let has_escapes = self.unescapes
+            && memchr::memchr(b'\\', bytes).is_some()
+            && serde_json::from_slice::<IgnoredAny>(bytes).is_ok();
+        let plain = has_escapes.then(|| unescaped(bytes)).flatten();
+        let mut bytes = plain.as_deref().unwrap_or(bytes);
+        if self.ignores_case {
+            fold_case(bytes, &mut self.folded);
+            bytes = &self.folded;
         }
-        self.lowered.clear();
-        self.lowered.extend(bytes.iter().map(u8::to_ascii_lowercase));
-        self.finder.find(&self.lowered).is_some()
+        self.finders.iter().any(|finder| finder.find(bytes).is_some())
+    }
+}
+
+/// Replaces the escapes of JSON in `text`. `None` if it has none, or an invalid one.
+fn unescaped(text: &[u8]) -> Option<Vec<u8>> {
+    memchr::memchr(b'\\', text)?;
+    // All of it becomes one string, so the quotes and the white space outside its strings get escapes.
+    let (mut quoted, mut is_escaped) = (vec![b'"'], false);
+    for &byte in text {
+        match byte {
+            b'"' | b'\n' | b'\r' | b'\t' if !is_escaped => quoted.extend(byte.escape_ascii()),
+            _ => quoted.push(byte),
+        }
+        is_escaped = byte == b'\\' && !is_escaped;
+    }
+    quoted.push(b'"');
+    serde_json::from_slice::<String>(&quoted).ok().map(String::into_bytes)
+}
+
+/// By way of upper case, so that `ß` equals `SS` and `ς` equals `σ`. Bytes that are not UTF-8 stay.
+fn fold_case(bytes: &[u8], folded: &mut Vec<u8>) {
+    folded.clear();
+    if bytes.is_ascii() {
+        return folded.extend(bytes.iter().map(u8::to_ascii_lowercase));
+    }
+    for chunk in bytes.utf8_chunks() {
+        for letter in chunk.valid().chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase) {
+            folded.extend(letter.encode_utf8(&mut [0; 4]).as_bytes());
+        }
+        folded.extend(chunk.invalid());
     }
 }
 

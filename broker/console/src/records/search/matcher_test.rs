@@ -70,3 +70,15 @@ fn stored_bytes_of_a_decoded_value_match_only_on_request() {
         |text, decodes| matches(Matcher::new("", text, true, decodes), &record(None, Some(&value)), &schemas);
     assert!(has("26", true) && !has("4", true) && has("4", false));
 }
+
+#[test]
+fn text_is_compared_without_case_and_without_the_escapes_of_json() {
+    let finds = |text: &str, value: &str| Text::new(text, true, true).is_in(value.as_bytes());
+    let json = r#"{"name": "caf\u00e9 a\/b \"x\" \ud83d\ude00"}"#;
+    for text in ["CAFÉ", "a/b", "\"x\" 😀", r"caf\u00e9", r#""name": "caf"#] {
+        assert!(finds(text, json), "{text}");
+    }
+    assert!(finds("émile", "Émile") && finds("STRASSE", "Straße") && finds("new", r"[info] C:\new"));
+    assert!(!finds("u00", json) && !finds("e", "é"));
+    assert!(!Text::new("café", true, false).is_in(json.as_bytes()), "stored bytes are compared as they are");
+}

@@ -76,8 +76,13 @@ async fn read(cluster: &Cluster, only: Option<&TopicPartition>) -> Result<Vec<La
             }
         };
         let member = owners.get(&partition).unwrap_or(&unassigned).clone();
-        let position =
-            PartitionLag { committed: committed.get(&partition).copied(), partition, end, lag_ms: None };
+        let position = PartitionLag {
+            committed: committed.get(&partition).copied(),
+            partition,
+            start: None,
+            end,
+            lag_ms: None,
+        };
         let records = position.records().ok_or_else(|| error::kafka(ErrorCode::OffsetNotAvailable, None))?;
         lags.push(Lag { position, records, member });
     }

@@ -29,15 +29,16 @@ pub(crate) fn apply(
     request_ctx: RequestContext,
     request: DescribeClusterRequest,
 ) -> Result<Outcome, RequestError> {
-    let (listener_type, listener) = (request_ctx.listener_type, request_ctx.listener);
+    let (listener_type, listener) =
+        (request_ctx.listener_type, request_ctx.listener_name(context).to_owned());
     let access = request_ctx.access();
     Ok(respond_lazily(context, request_ctx, move |context| {
         let (settings, image) = (&context.settings, context.image());
         let mut response = match listener_type {
-            ListenerType::Broker => {
-                brokers(&image, settings.node_id, &settings.listeners[listener].name, &request)
+            ListenerType::Broker => brokers(&image, settings.node_id, &listener, &request),
+            ListenerType::Controller => {
+                controllers(&image, context.metadata.leadership().leader, &listener, &request)
             }
-            ListenerType::Controller => controllers(&image, context.metadata.leadership().leader, &request),
         };
         if request.include_cluster_authorized_operations && response.error_code == 0 {
             response.cluster_authorized_operations = metadata_view::cluster_operations(&access);
@@ -89,13 +90,14 @@ fn build_response(
 fn controllers(
     image: &ClusterImage,
     active: Option<BrokerId>,
+    listener: &str,
     request: &DescribeClusterRequest,
 ) -> DescribeClusterResponse {
     if let Err(rejection) = check(request.endpoint_type, CONTROLLERS) {
         return rejection;
     }
     let shown = image.controllers().filter_map(|node| {
-        let endpoint = node.endpoints.first()?;
+        let endpoint = node.endpoints.iter().find(|at| at.name.eq_ignore_ascii_case(listener))?;
         Some(DescribeClusterBroker {
             broker_id: node.id.0,
             host: endpoint.host.clone(),

@@ -12,22 +12,22 @@
 //!   tagged fields.
 //! * The response to a request without partitions also has the object store's failure, and both tiers of the
 //!   named topics, in tagged fields.
+//! * A request with a query in its tagged field gets only the result of that query.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::metrics::tier_usage::{self, TierUsage};
-use crate::registry::check_topic;
+use crate::registry::{Caller, check_topic};
 use controller::ClusterImage;
 use controller::features::{METADATA_VERSION, METADATA_VERSION_4_3};
 use model::time::Duration;
 use model::{PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::describe_corrupt_logs::{
-    CorruptLog, DescribeCorruptLogsResponse, TieredLog, obstacle,
+    CorruptLog, DescribeCorruptLogsRequest, DescribeCorruptLogsResponse, TieredLog, obstacle,
 };
 use protocol::messages::describe_log_dirs::{
-    DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
-    DescribeLogDirsTopic,
+    DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use shard::messages::LogStats;
 use shard::messages::repair::Obstacle;
@@ -43,8 +43,11 @@ const MEASURE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) async fn apply(
     context: &Arc<Context>,
     request_ctx: RequestContext,
-    request: DescribeLogDirsRequest,
+    request: DescribeCorruptLogsRequest,
 ) -> Result<Outcome, RequestError> {
+    if !request.query.is_empty() {
+        return Ok(run_query(context, request_ctx, &request.query));
+    }
     let named = request.topics.as_deref().unwrap_or_default();
     check_entry_count(named.iter().map(|topic| topic.partitions.len()))?;
     let dirs = &context.dirs;
@@ -92,6 +95,20 @@ pub(crate) async fn apply(
         response.store_failure = tier_usage::store_failure(context).unwrap_or_default();
     }
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
+}
+
+/// A query of a later release gets an empty result, as it does from an earlier one.
+fn run_query(context: &Context, request_ctx: RequestContext, json: &[u8]) -> Outcome {
+    let queries = context.cluster_queries.get().and_then(std::sync::Weak::upgrade);
+    let (query, access) = (serde_json::from_slice(json).ok(), request_ctx.access());
+    Outcome::Delayed(Box::pin(async move {
+        let mut response = DescribeCorruptLogsResponse::default();
+        if let Some((queries, query)) = queries.zip(query) {
+            let caller = Caller { principal: request_ctx.principal.clone(), address: request_ctx.peer };
+            response.query_result = queries.run(caller, access, query).await.into();
+        }
+        encode(&request_ctx, &response, Vec::new())
+    }))
 }
 
 fn tiered_log(TierUsage { log, local_bytes, remote, copy_lag }: &TierUsage) -> TieredLog {

@@ -13,3 +13,4 @@ pub(crate) mod list_config_resources;
 pub(crate) mod list_partition_reassignments;
 pub(crate) mod metadata;
 pub(crate) mod sasl;
+pub(crate) mod telemetry;

@@ -4,7 +4,6 @@ pub(crate) mod client_quota;
 pub(crate) mod denial;
 pub(crate) mod error;
 pub(crate) mod metadata_view;
-pub(crate) mod re2;
 pub(crate) mod request;
 pub(crate) mod response;
 pub(crate) mod throttle_time;

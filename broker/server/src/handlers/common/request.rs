@@ -103,9 +103,12 @@ impl RequestContext {
         self.principal != Principal::Anonymous && !self.principal.is_token_authenticated()
     }
 
-    /// The name of the broker listener that accepted the connection.
+    /// The name of the listener that accepted the connection.
     pub fn listener_name<'a>(&self, context: &'a Context) -> &'a str {
-        &context.settings.listeners[self.listener].name
+        match self.listener_type {
+            ListenerType::Broker => &context.settings.listeners[self.listener].name,
+            ListenerType::Controller => &context.settings.controller_listeners[self.listener].name,
+        }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
 use controller::NodeEndpoint;
 use kraft::wire::BYTES_MAX;
-use kraft::{LeaderAddress, QuorumMembers, RaftReply, wire};
+use kraft::{LeaderAddress, RaftReply, wire};
 use model::config::Endpoint;
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochRequest;
 use protocol::messages::end_quorum_epoch::EndQuorumEpochRequest;
@@ -33,7 +33,7 @@ pub(crate) async fn vote(
             wire::vote::response(
                 request_ctx.version,
                 &reply.response,
-                leader(&context.replicas, &reply.response).as_ref(),
+                leader(context, &request_ctx, &reply.response).as_ref(),
             )
         }
         Err(code) => wire::vote::error_response(code),
@@ -56,7 +56,7 @@ pub(crate) async fn begin_epoch(
             wire::begin_epoch::response(
                 request_ctx.version,
                 &reply.response,
-                leader(&context.replicas, &reply.response).as_ref(),
+                leader(context, &request_ctx, &reply.response).as_ref(),
             )
         }
         Err(code) => wire::begin_epoch::error_response(code),
@@ -79,7 +79,7 @@ pub(crate) async fn end_epoch(
             wire::end_epoch::response(
                 request_ctx.version,
                 &reply.response,
-                leader(&context.replicas, &reply.response).as_ref(),
+                leader(context, &request_ctx, &reply.response).as_ref(),
             )
         }
         Err(code) => wire::end_epoch::error_response(code),
@@ -110,7 +110,7 @@ pub(crate) async fn fetch(
         let mut records = RecordBytes::new();
         records.push(bytes);
         let read = wire::fetch::LogData { records, log_start };
-        let leader = leader(&context.replicas, &response);
+        let leader = leader(&context, &request_ctx, &response);
         encode(
             &request_ctx,
             &wire::fetch::response(request_ctx.version, &response, read, leader.as_ref()),
@@ -139,7 +139,7 @@ pub(crate) async fn fetch_snapshot(
                 wire::fetch_snapshot::response(
                     request_ctx.version,
                     &response,
-                    leader(&context.replicas, &response).as_ref(),
+                    leader(&context, &request_ctx, &response).as_ref(),
                 )
             }
             Err(code) => wire::fetch_snapshot::error_response(code),
@@ -152,9 +152,9 @@ async fn call_quorum(context: &Context, request: Request) -> Result<RaftReply, R
     context.metadata.submit_raft_request(request, 0).await.await.ok_or(RequestError::QuorumStopped)
 }
 
-/// The endpoint of the leader that a response names.
-fn leader(replicas: &QuorumMembers, response: &Response) -> Option<NodeEndpoint> {
-    replicas.endpoint(response.leader?)
+/// The endpoint of the leader that a response names, on the listener of the request.
+fn leader(context: &Context, request_ctx: &RequestContext, response: &Response) -> Option<NodeEndpoint> {
+    context.replicas.endpoint_on(response.leader?, request_ctx.listener_name(context))
 }
 
 /// Passes on the address that a leader gives in its request, because the local voter set may lack it.

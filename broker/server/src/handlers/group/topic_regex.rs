@@ -3,8 +3,8 @@
 //! The syntax is RE2's, as in Kafka. Matching takes linear time, and the task yields between topics, so a
 //! costly expression delays only its own client.
 
-use crate::handlers::common::re2::{self, Subject};
 use crate::security::Access;
+use crate::support::re2::{self, Subject};
 use controller::ClusterImage;
 use coordinator::consumer_group::RegexMatches;
 use regex_lite::Regex;

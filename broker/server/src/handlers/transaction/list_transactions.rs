@@ -6,8 +6,8 @@
 //! * While any coordinator is loading, the result is COORDINATOR_LOAD_IN_PROGRESS, with no ids.
 
 use crate::context::Context;
-use crate::handlers::common::re2::{self, Subject};
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::support::re2::{self, Subject};
 use crate::transactions::{TransactionRequest, TransactionResponse};
 use coordinator::transaction::ListFilter;
 use model::security::{AclOperation, ResourceType};

@@ -5,6 +5,8 @@ use super::sessions::Sessions;
 use crate::cluster::catch_up::CatchUp;
 use crate::context::Context;
 use crate::inspection::Inspector;
+use client::ToClientRuntime;
+use client::connect::Connect;
 use http::inspection::Inspection;
 use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService, StorageHealth};
 use kraft::node_security::NodeSecurity;
@@ -24,7 +26,7 @@ pub(super) struct HttpNode<R: Runtime> {
     context: Arc<Context>,
     sessions: Arc<Sessions<R>>,
     registry: HttpRegistry,
-    inspector: Inspector<R>,
+    inspector: Arc<Inspector<R>>,
     running: Arc<Semaphore>,
     catch_up: Locked<CatchUp>,
     /// The one permit for CPU-bound work.
@@ -40,8 +42,11 @@ impl<R: Runtime> HttpNode<R> {
         security: NodeSecurity,
         running: Arc<Semaphore>,
     ) -> Self {
+        let inspector = Arc::new(Inspector::new(rt.clone(), context.clone(), security));
+        let is_first = context.cluster_queries.set(Arc::<Inspector<R>>::downgrade(&inspector)).is_ok();
+        assert!(is_first, "a node has one HTTP server");
         HttpNode {
-            inspector: Inspector::new(rt.clone(), context.clone(), security),
+            inspector,
             rt,
             registry: HttpRegistry(context.clone()),
             context,
@@ -60,6 +65,20 @@ impl<R: Runtime> http::Node for HttpNode<R> {
 
     fn cluster_id(&self) -> String {
         self.context.image().cluster_id().0.to_string()
+    }
+
+    fn has_active_controller(&self) -> bool {
+        self.context.metadata.leadership().active().is_some()
+    }
+
+    fn kafka_connect(&self) -> BoxFuture<'_, Option<Result<Connect, String>>> {
+        Box::pin(async {
+            let setting = |name: &str| self.context.settings.given.get(name).map(|value| value.to_string());
+            let url = setting("tidemark.connect.url").filter(|url| !url.trim().is_empty())?;
+            // The `ssl.*` settings are the listeners', and their key is not for other servers.
+            let outgoing = |name: &str| setting(name).filter(|_| name.starts_with("tidemark."));
+            Some(Connect::new(self.rt.to_client_runtime(), &url, &outgoing).await)
+        })
     }
 
     fn now(&self) -> Instant {
@@ -162,6 +181,6 @@ impl<R: Runtime> http::Node for HttpNode<R> {
     }
 
     fn inspection(&self) -> &dyn Inspection {
-        &self.inspector
+        &*self.inspector
     }
 }

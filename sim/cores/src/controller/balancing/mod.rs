@@ -194,7 +194,8 @@ impl Machine for BalancedCluster {
             // Longer than the time for which a round counts a deleted replica as free space.
             if quiet > 12 {
                 let state = self.image().balancer_state();
-                ensure_eq!((&state.running, state.runs_once), (&Vec::new(), false));
+                let waits = state.runs_once && !state.maintenance.is_empty();
+                ensure_eq!((&state.running, state.runs_once), (&Vec::new(), waits));
                 let left = state
                     .decommissioned
                     .iter()

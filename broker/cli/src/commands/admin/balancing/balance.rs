@@ -37,13 +37,20 @@ pub async fn run(rt: &TokioRuntime, admin: &mut Admin, action: Action) -> Result
     let remaining = |view: &BalanceView| {
         unseen_until.take_if(|until| view.state.runs_once || rt.now() >= *until);
         let is_running = view.state.runs_once || unseen_until.is_some();
-        Ok(is_running.then(|| Remaining::of(view, &view.plan(Scope::All), |_| true)))
+        let plan = view.plan(Scope::All);
+        let waits = view.state.runs_once && plan.is_paused() && view.running.is_empty();
+        Ok((is_running && !waits).then(|| Remaining::of(view, &plan, |_| true)))
     };
     let view = until_complete(rt, admin, "moves", remaining).await?;
     // Producers have gone on, so the result is judged by the tolerance at which balancing would begin.
     let plan = balancer::plan(&view.cluster, &view.settings.goal);
     let report = describe(&view, &plan);
     match (plan.moves.len(), plan.blocked.len() + plan.notices.len()) {
+        _ if view.state.runs_once => {
+            let why = "the balancer has stopped before its goal; the run continues when the broker is back, unless \
+                       you end it with `tidemark cluster balance --cancel`";
+            Ok(report.with_failures(vec![why.to_owned()]))
+        }
         (0, 0) => Ok(with_line(report, "the cluster is balanced")),
         (0, _) => Ok(report.with_failures(vec!["the balancer has stopped before its goal".to_owned()])),
         _ => {
@@ -64,6 +71,7 @@ fn describe(view: &BalanceView, plan: &Plan) -> Report {
 fn next_step(view: &BalanceView, plan: &Plan, has_balancer: bool) -> String {
     let (summary, percent) = (preview::summary(view, plan), view.settings.goal.tolerance_percent);
     match (plan.moves.is_empty(), has_balancer) {
+        (true, _) if view.state.runs_once && plan.is_paused() => "a run waits for that broker".to_owned(),
         (true, _) => "the plan has no further move".to_owned(),
         (false, false) => format!("the plan has {summary}; {NO_BALANCER}"),
         _ if view.state.runs_once => format!("the balancer is running; the plan has {summary}"),

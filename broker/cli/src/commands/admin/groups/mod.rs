@@ -10,6 +10,7 @@ use super::report::{
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use clap::{Args, Subcommand};
 use client::admin::{
     Admin, AdminError, ConsumerMember, GroupDescription, GroupLag, GroupMember, TopicPartition,
@@ -177,6 +178,11 @@ async fn describe(admin: &mut Admin, id: &str) -> Result<Report, Exit> {
         .flat_map(|member| member.assignment.iter().map(move |at| (at, member)))
         .collect_by_insert();
 
+    if let deleted @ 1.. = lag.deleted_unread() {
+        eprintln_escaped!(
+            "{deleted} records were deleted before the group read them; the lag leaves them out"
+        );
+    }
     let mut table = Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "LAG-TIME", "MEMBER"]);
     let mut partitions = Vec::new();
     for at in &lag.partitions {
@@ -192,6 +198,7 @@ async fn describe(admin: &mut Admin, id: &str) -> Result<Report, Exit> {
         ]);
         let fields = json!({
             "committed_offset": at.committed, "end_offset": at.end, "lag": at.records(), "lag_ms": at.lag_ms,
+            "deleted_unread": at.deleted_unread(),
             "member_id": member,
         });
         partitions.push(partition_json(&at.partition, fields));

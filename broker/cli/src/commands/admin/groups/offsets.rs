@@ -10,9 +10,11 @@ use crate::output::eprintln_escaped;
 use crate::times;
 use clap::{Args, value_parser};
 use client::admin::{Admin, AdminError, OffsetChange, ResetTarget, TopicSelection};
+use client::input::offset_file;
 use model::CollectByInsert;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 /// Options of `tidemark groups reset`.
 #[derive(Debug, Args)]
@@ -32,6 +34,11 @@ pub struct Reset {
     /// Commit the new offsets.
     #[arg(long)]
     execute: bool,
+
+    /// Print the new offsets as CSV, which --from-file and Kafka's tool read. With --to-current, this saves
+    /// the group's offsets.
+    #[arg(long, conflicts_with = "output")]
+    export: bool,
 
     /// The default, under the name that Kafka's tool gives it.
     #[arg(long, hide = true, conflicts_with = "topic")]
@@ -60,17 +67,34 @@ struct Position {
     /// Move forward by N offsets, or back if N is negative.
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     shift_by: Option<i64>,
+    /// Stay at the committed offsets.
+    #[arg(long)]
+    to_current: bool,
+    /// Move to the offsets in a CSV file with lines of topic,partition,offset.
+    #[arg(long, value_name = "FILE")]
+    from_file: Option<PathBuf>,
+    /// Move to the offsets of another group.
+    #[arg(long, value_name = "GROUP")]
+    from_group: Option<String>,
 }
 
 impl Position {
-    fn target(&self) -> ResetTarget {
-        match *self {
+    fn target(&self, group: &str) -> Result<ResetTarget, Exit> {
+        Ok(match *self {
+            Position { from_file: Some(ref path), .. } => {
+                let text = std::fs::read(path).map_err(|why| why.to_string());
+                let text = text.and_then(|bytes| formats::decode(&bytes).map_err(|why| why.to_string()));
+                let offsets = text.and_then(|text| offset_file::read(&text, group));
+                ResetTarget::Listed(offsets.map_err(|why| Exit::Usage(format!("{}: {why}", path.display())))?)
+            }
+            Position { from_group: Some(ref source), .. } => ResetTarget::Group(source.clone()),
+            Position { to_current: true, .. } => ResetTarget::Current,
             Position { to_offset: Some(offset), .. } => ResetTarget::Offset(offset),
             Position { to_datetime: Some(ms), .. } => ResetTarget::Timestamp(ms),
             Position { shift_by: Some(shift), .. } => ResetTarget::ShiftBy(shift),
             Position { to_earliest: true, .. } => ResetTarget::Earliest,
             _ => ResetTarget::Latest,
-        }
+        })
     }
 }
 
@@ -88,26 +112,23 @@ pub struct DeleteOffsets {
 pub async fn reset(admin: &mut Admin, options: &Reset) -> Result<Report, Exit> {
     let Reset { group, position, topic, execute, .. } = options;
     let failed = |error: AdminError| Exit::Client(group_failure(group, &error));
-    let (members, is_share) = match admin.describe_group(group).await {
-        Ok(described) => (Some(described.members.len()), described.is_share()),
-        Err(error) if error.is_unknown_group() && !topic.is_empty() => (None, false),
+    let target = position.target(group)?;
+    let names_partitions =
+        !topic.is_empty() || matches!(target, ResetTarget::Listed(_) | ResetTarget::Group(_));
+    let members = match admin.describe_group(group).await {
+        Ok(described) => Some(described.members.len()),
+        Err(error) if error.is_unknown_group() && names_partitions => None,
         Err(error) => return Err(failed(error)),
     };
-    let changes = match is_share {
-        true => admin.plan_share_offset_reset(group, topic, position.target()).await,
-        false => admin.plan_offset_reset(group, topic, position.target()).await,
-    };
-    let mut changes = changes.map_err(failed)?;
+    let mut changes = admin.plan_offset_reset(group, topic, target).await.map_err(failed)?;
     if changes.is_empty() {
         return Err(Exit::Client(format!("group {group:?} has no offsets: name a topic with --topic")));
     }
     let mut failures = Vec::new();
     if *execute {
-        let offsets = changes.iter().map(|change| (change.partition.clone(), change.new)).collect_by_insert();
-        let results = match is_share {
-            true => admin.set_share_offsets(group, &offsets).await,
-            false => admin.commit_offsets(group, &offsets).await,
-        };
+        let planned =
+            changes.iter().map(|it| (it.partition.clone(), (it.current, it.new))).collect_by_insert();
+        let results = admin.reset_offsets(group, &planned).await;
         let committed;
         (committed, failures) = split_failures(results.map_err(failed)?);
         let committed: BTreeSet<_> =
@@ -117,7 +138,7 @@ pub async fn reset(admin: &mut Admin, options: &Reset) -> Result<Report, Exit> {
 
     let mut table = Table::new(["TOPIC", "PARTITION", "COMMITTED", "NEW", "START", "END", "NEW-LAG"]);
     let mut partitions = Vec::new();
-    for OffsetChange { partition: at, current, new, range } in &changes {
+    for OffsetChange { partition: at, current, new, range, .. } in &changes {
         table.row([
             &at.topic,
             &at.partition,
@@ -141,13 +162,18 @@ pub async fn reset(admin: &mut Admin, options: &Reset) -> Result<Report, Exit> {
             count(members, "member")
         ),
     };
-    if let ResetTarget::Offset(offset) = position.target()
-        && changes.iter().any(|change| change.new != offset)
+    if let Some(OffsetChange { wanted, .. }) =
+        changes.iter().find(|it| it.new != it.wanted && position.shift_by.is_none())
     {
-        eprintln_escaped!("a partition that does not have offset {offset} gets its nearest offset");
+        eprintln_escaped!("a partition that does not have offset {wanted} gets its nearest offset");
     }
     let json = json!({"group": group, "executed": execute, "partitions": partitions});
-    Ok(Report::new(format!("{}\n{outcome}\n", table.render()), json).with_failures(failures))
+    let text = if options.export {
+        offset_file::write(&changes)
+    } else {
+        format!("{}\n{outcome}\n", table.render())
+    };
+    Ok(Report::new(text, json).with_failures(failures))
 }
 
 pub async fn delete(admin: &mut Admin, options: &DeleteOffsets) -> Result<Report, Exit> {

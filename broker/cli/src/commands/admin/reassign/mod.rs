@@ -434,6 +434,12 @@ async fn cancel(
     };
     let is_selected = |at: &TopicPartition| selected.as_ref().is_none_or(|all| all.binary_search(at).is_ok());
     running.retain(|at| is_selected(&at.partition));
+    let balanced = admin.balancer_moves().await.unwrap_or_default();
+    if running.iter().any(|at| balanced.contains(&at.partition)) {
+        eprintln_escaped!(
+            "the balancer starts its moves again: end its run with `tidemark cluster balance --cancel`"
+        );
+    }
     // These come first, because the cancellation of a reassignment removes the replicas that it has added.
     let mut moves = directory_moves::running(admin).await?;
     moves.retain(|at| is_selected(&at.partition));

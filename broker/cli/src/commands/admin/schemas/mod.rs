@@ -305,7 +305,7 @@ async fn check(
         json["has_versions"] = remark.is_empty().into();
         return output.print(Report::lines([format!("compatible with {subject}{remark}")], json));
     }
-    let reasons = messages.iter().map(|message| format!("  {message}"));
+    let reasons = schema::readable_faults(&messages).into_iter().map(|message| format!("  {message}"));
     output.print(Report::lines([format!("incompatible with {subject}")].into_iter().chain(reasons), json))?;
     Err(Exit::Incompatible)
 }

@@ -3,6 +3,7 @@
 //! options and the output for tiered topics.
 
 mod batch;
+mod copy;
 mod partitions;
 mod replicas;
 mod tiers;
@@ -65,6 +66,9 @@ pub enum Command {
     SetReplicas(SetReplicas),
     /// Show the start offset, the last stable offset and the end offset of each partition.
     Offsets(Offsets),
+    /// Copy records to another topic with their partitions, timestamps and headers. The same command continues
+    /// an interrupted copy without duplicates.
+    Copy(copy::Copy),
     /// Preview the deletion of a topic's oldest records, or delete them with --execute.
     DeleteRecords(DeleteRecords),
     /// Delete topics, by their names or by regular expressions.
@@ -85,8 +89,12 @@ async fn topics(
     arguments: &Arguments,
     options: &Topics,
 ) -> Result<(), Exit> {
-    let admin = &mut target.connect(&rt).await?;
-    let command = options.command.as_ref().unwrap_or(&Command::List);
+    let (mut admin, command) =
+        (target.connect(&rt).await?, options.command.as_ref().unwrap_or(&Command::List));
+    if let Command::Copy(copy) = command {
+        return options.output.print(copy::run(&rt, &target, admin, copy).await?);
+    }
+    let admin = &mut admin;
     // It shows the progress of its reassignments itself.
     if let Command::SetReplicas(replicas) = command {
         return options.output.print(replicas::set(&rt, admin, replicas).await?);
@@ -110,7 +118,7 @@ async fn topics(
                 let line = format!("topic {topic} now has {total} partitions");
                 Ok(Report::lines([line], json!({"topic": topic, "partitions": total})))
             }
-            Command::SetReplicas(_) => unreachable!("handled above"),
+            Command::SetReplicas(_) | Command::Copy(_) => unreachable!("handled above"),
             Command::Offsets(offsets) => partitions::offsets(admin, offsets).await,
             Command::DeleteRecords(records) => partitions::delete_records(admin, records).await,
             Command::Delete(delete) => batch::delete(admin, delete).await,

@@ -1,13 +1,14 @@
 //! `tidemark topics offsets` and `delete-records`. A deletion is a preview unless `--execute` is given.
 
-use super::batch::PROTECTED_TOPICS;
 use crate::commands::admin::report::{Report, Table, optional, partition_json, split_failures};
 use crate::commands::admin::selection::{SELECTION, parse_selection};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::times;
 use clap::{Args, value_parser};
-use client::admin::{Admin, OffsetRange, OffsetSpec, TopicPartition, TopicSelection};
+use client::admin::{
+    Admin, OffsetRange, OffsetSpec, RecordDeletion, ResetTarget, TopicPartition, TopicSelection,
+};
 use model::CollectByInsert;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -100,12 +101,13 @@ pub async fn offsets(admin: &mut Admin, options: &Offsets) -> Result<Report, Exi
 }
 
 pub async fn delete_records(admin: &mut Admin, options: &DeleteRecords) -> Result<Report, Exit> {
-    let partitions = admin.selected_partitions(std::slice::from_ref(&options.topic)).await?;
-    let is_policy_known = check_cleanup_policy(admin, &options.topic.topic).await?;
-    let (ranges, failures) = split_failures(admin.offset_ranges(&partitions).await?);
-    fail_before_deleting(failures)?;
-    let ranges: BTreeMap<TopicPartition, OffsetRange> = ranges.into_iter().collect_by_insert();
-    let mut starts = new_starts(admin, &ranges, &options.bound).await?;
+    let Bound { before_offset, before_time, .. } = options.bound;
+    let before = before_offset.map(ResetTarget::Offset).or(before_time.map(ResetTarget::Timestamp));
+    let RecordDeletion { partitions, is_policy_known } =
+        admin.plan_record_deletion(&options.topic, before.unwrap_or(ResetTarget::Latest)).await?;
+    let ranges: BTreeMap<_, _> =
+        partitions.iter().map(|it| (it.partition.clone(), it.range)).collect_by_insert();
+    let mut starts = partitions.into_iter().map(|it| (it.partition, it.new)).collect_by_insert();
     let mut failures = Vec::new();
     if options.execute {
         let deleted;
@@ -134,62 +136,4 @@ pub async fn delete_records(admin: &mut Admin, options: &DeleteRecords) -> Resul
     };
     let json = json!({"executed": options.execute, "partitions": objects});
     Ok(Report::new(format!("{}\n{outcome}\n", table.render()), json).with_failures(failures))
-}
-
-/// Fails if the topic is only compacted, because the broker then rejects DeleteRecords. Returns false if the
-/// policy is unknown: a user may have the ACL to delete records, and not the one to describe configs.
-async fn check_cleanup_policy(admin: &mut Admin, topic: &str) -> Result<bool, Exit> {
-    let policy = match admin.topic_config(topic, "cleanup.policy").await {
-        Err(error) if error.is_denied() => None,
-        policy => policy?,
-    };
-    let has = |word| policy.iter().flat_map(|it| it.split(',')).any(|it| it.trim() == word);
-    if has("compact") && !has("delete") {
-        // The controller rejects another policy for such a topic.
-        let is_internal = admin.topics().await?.iter().any(|it| it.name == topic && it.internal);
-        if is_internal || PROTECTED_TOPICS.contains(&topic) {
-            return Err(Exit::Client(format!(
-                "topic {topic} holds the cluster's own state, so its records cannot be deleted by offset; to \
-                 remove an entry, use a command such as `tidemark groups delete` or `tidemark schemas delete`"
-            )));
-        }
-        return Err(Exit::Client(format!(
-            "topic {topic} has cleanup.policy=compact, which forbids deleting records by offset; to allow it, \
-             run `tidemark configs append --topic {topic} cleanup.policy=delete`, after which retention.ms and \
-             retention.bytes also delete records"
-        )));
-    }
-    Ok(policy.is_some())
-}
-
-/// The log start offset that each partition gets. It is never beyond the end in `ranges`, so that records
-/// which arrive during the command stay.
-async fn new_starts(
-    admin: &mut Admin,
-    ranges: &BTreeMap<TopicPartition, OffsetRange>,
-    bound: &Bound,
-) -> Result<BTreeMap<TopicPartition, i64>, Exit> {
-    let mut by_time = BTreeMap::new();
-    if let Some(ms) = bound.before_time {
-        let partitions: Vec<TopicPartition> = ranges.keys().cloned().collect();
-        let (listed, failures) =
-            split_failures(admin.list_offsets(&partitions, OffsetSpec::Timestamp(ms)).await?);
-        fail_before_deleting(failures)?;
-        by_time.extend(listed.into_iter().filter_map(|(at, listed)| Some((at, listed?.offset))));
-    }
-    let mut starts = BTreeMap::new();
-    for (at, OffsetRange { start, end }) in ranges {
-        if let Some(offset) = bound.before_offset.filter(|offset| offset > end) {
-            fail_before_deleting(vec![format!("{at} ends at offset {end}, before {offset}")])?;
-        }
-        let wanted = bound.before_offset.or(by_time.get(at).copied()).unwrap_or(*end);
-        starts.insert(at.clone(), wanted.clamp(*start, *end));
-    }
-    Ok(starts)
-}
-
-fn fail_before_deleting(failures: Vec<String>) -> Result<(), Exit> {
-    failures
-        .first()
-        .map_or(Ok(()), |failure| Err(Exit::Client(format!("{failure}; no records were deleted"))))
 }

@@ -1,6 +1,6 @@
 //! The sizes and rates that users type, and the units in the values of configs.
 
-use crate::times;
+use super::times;
 
 /// The units of a size, in lower case.
 const UNITS: [(&[&str], f64); 9] = [
