@@ -69,7 +69,8 @@ def class_path(project: str) -> str:
 
     directory = installed(pom, project, install)
     path = f"{directory / 'classes'}:{directory / '*'}"
-    run(javac, "-proc:none", "-cp", path, "-d", directory / "classes", *pom.parent.glob("*.java"))
+    if sources := list(pom.parent.glob("*.java")):
+        run(javac, "-proc:none", "-cp", path, "-d", directory / "classes", *sources)
     return path
 
 

@@ -8,16 +8,13 @@ import contextlib
 import json
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
 
 import launcher
-import librdkafka
-from confluent_kafka import Producer
+from checked_load import PARTITIONS, Load
 
 TIMEOUT_S = 120
-PARTITIONS = 12
 NODES = range(1, 7)
 FIRST_VOTERS = (1, 2, 3)
 CONTROLLERS = (1, 2, 3, 4)
@@ -138,47 +135,6 @@ def kill(node):
     brokers[node].kill()
 
 
-class Load(threading.Thread):
-    """Produces to a topic of its own, and remembers the offset of each acknowledged record."""
-
-    def __init__(self, acks):
-        super().__init__(daemon=True)
-        self.topic, self.acknowledged, self.errors, self.stopping = f"acks-{acks}", [], [], threading.Event()
-        settings = {"acks": acks, "enable.idempotence": acks == "all", "reconnect.backoff.max.ms": 500, "log_level": 2}
-        self.producer = Producer({"bootstrap.servers": ",".join(address.values()), **CLIENT, **settings})
-
-    def on_delivery(self, error, message):
-        if error:
-            self.errors.append(error)
-        else:
-            self.acknowledged.append((message.partition(), message.offset(), message.value()))
-
-    def run(self):
-        number = 0
-        while not self.stopping.wait(0.005):
-            number += 1
-            value = b"%010d" % number * 20
-            self.producer.produce(self.topic, value, partition=number % PARTITIONS, on_delivery=self.on_delivery)
-            self.producer.poll(0)
-        self.errors.extend(["a record was not sent"] * self.producer.flush(TIMEOUT_S))
-
-    def end(self):
-        self.stopping.set()
-        self.join()
-
-    def check(self):
-        assert not self.errors and len(self.acknowledged) > 100, f"{self.topic}: {self.errors[:3]}"
-        servers = ",".join(address[node] for node in running)
-        stored = set()
-        for partition in range(PARTITIONS):
-            for record in librdkafka.read(servers, self.topic, partition, **CLIENT):
-                # librdkafka has no offset for a batch that the broker reports as a duplicate.
-                stored |= {(partition, record.offset(), record.value()), (partition, None, record.value())}
-        lost = [record[:2] for record in self.acknowledged if record not in stored]
-        assert not lost, f"{self.topic} has lost {len(lost)} acknowledged records: {lost[:5]}\n{late_handovers()}"
-        print(f"{self.topic}: all {len(self.acknowledged)} acknowledged records were read at their offsets")
-
-
 def late_handovers():
     """The warnings about planned changes of leader that did not wait for the leader, as on an overloaded machine."""
     lines = (line for node in NODES for line in (home / f"{node}.log").read_text().splitlines())
@@ -271,7 +227,8 @@ with contextlib.ExitStack() as stack:
     start(*FIRST_VOTERS)
     wait_until("the cluster starts", lambda: is_healthy() and len(loads()) == 3)
     tidemark(f"topics create acks-all acks-1 --partitions {PARTITIONS}")
-    safe, fast = Load("all"), Load("1")
+    client = {"bootstrap.servers": ",".join(address.values()), **CLIENT}
+    safe, fast = Load("acks-all", "all", client), Load("acks-1", "1", client)
     safe.start()
     fast.start()
     grow()
@@ -281,7 +238,7 @@ with contextlib.ExitStack() as stack:
     fast.end()
     lose_a_broker()
     safe.end()
-    safe.check()
-    fast.check()
+    safe.check(",".join(address[node] for node in running), CLIENT, late_handovers)
+    fast.check(",".join(address[node] for node in running), CLIENT, late_handovers)
     warn_of_a_skipped_check()
     keep_the_majority_just_after_a_kill()

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { Cluster, Tab, eventually } from "./harness.mjs";
+import { Cluster, Tab, eventually, has } from "./harness.mjs";
 
 /** A name that must stay text in a page and in a URL. */
 const MARKUP = `<b id="injected">'&x=../#`;
@@ -13,14 +13,6 @@ const MARKUP = `<b id="injected">'&x=../#`;
 const cluster = new Cluster(["--secure"]);
 /** @type {Tab} */
 let tab;
-
-/**
- * @param {string} text
- * @param {string[]} parts
- */
-function has(text, ...parts) {
-  parts.forEach((part) => assert(text.includes(part), `no "${part}" in: ${text}`));
-}
 
 /**
  * @param {string} user
@@ -165,8 +157,8 @@ test("pages work without a node, and a reassignment to it is cancelled", async (
   has(await tab.go("/partitions/orders/0"), "Moving", "Being added");
   await eventually(async () => has(await tab.go("/reassignments"), "broker 3 is offline or fenced"));
   await tab.press("Cancel all");
-  has(await tab.press("Cancel reassignment"), "No reassignment is in progress", "still throttled");
-  assert(!(await tab.press("Remove throttle")).includes("still throttled"));
+  await tab.press("Cancel reassignment");
+  await eventually(async () => assert.doesNotMatch(await tab.shows("/reassignments", "No reassignment"), /still throttled/));
 
   await tab.go(`/groups/delete?id=${encodeURIComponent(MARKUP)}`);
   has(await tab.press("Delete group"), "No groups");

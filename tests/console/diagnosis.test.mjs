@@ -16,19 +16,6 @@ let tab;
 let consumer;
 
 /**
- * Waits until a page has all `parts`, and returns its text.
- * @param {string} path
- * @param {string[]} parts
- */
-function shows(path, ...parts) {
-  return eventually(async () => {
-    const text = await tab.go(path);
-    parts.forEach((part) => assert(text.includes(part), `no "${part}" in: ${text}`));
-    return text;
-  });
-}
-
-/**
  * @param {string} user
  * @param {string} password
  */
@@ -51,41 +38,41 @@ before(async () => {
 after(() => Promise.all([tab?.browser.close(), cluster.stop()]));
 
 test("each broker reports its replica", async () => {
-  await shows("/partitions/orders/0", "3 of 3", "High watermark 10 10 10", "Durable end 10 10 10");
-  await shows("/partitions/orders/1", "The partition does not exist");
+  await tab.shows("/partitions/orders/0", "3 of 3", "High watermark 10 10 10", "Durable end 10 10 10");
+  await tab.shows("/partitions/orders/1", "The partition does not exist");
 });
 
 test("the connections of all brokers are listed and filtered", async () => {
-  await shows("/connections", "User:admin", "Fetch v");
+  await tab.shows("/connections", "User:admin", "Fetch v");
   await tab.check("diagnosis-connections");
-  await shows("/connections?node=3&q=inspection", "broker-1-inspection");
-  await shows("/connections?q=no-such-client", "No matching connections");
-  await shows("/connections?order=size", "The order must be one of");
+  await tab.shows("/connections?node=3&q=inspection", "broker-1-inspection");
+  await tab.shows("/connections?q=no-such-client", "No matching connections");
+  await tab.shows("/connections?order=size", "The order must be one of");
 });
 
 test("a rebalance names its cause and its member", async () => {
   const path = `/timeline?group=${encodeURIComponent(GROUP)}`;
-  await shows(path, `Rebalance of group ${GROUP}`, "A member joined.", "127.0.0.1");
+  await tab.shows(path, `Rebalance of group ${GROUP}`, "A member joined.", "127.0.0.1");
   consumer.kill("SIGTERM");
-  await shows(path, "A member left.");
+  await tab.shows(path, "A member left.");
 });
 
 test("a user without ACLs sees nothing", async () => {
   await tab.go("/users/create");
   await tab.press("Create user", { name: "alice", password: "secret", repeated: "secret" });
   await eventually(() => logIn("alice", "secret").then(async () => assert.match(await tab.go("/timeline"), /No events/)));
-  await shows("/connections", "Describe permission on the cluster");
-  await shows("/partitions/orders/0", "Describe permission on the topic");
-  await shows("/partitions/missing/0", "Describe permission on the topic");
-  await shows("/timeline?group=other", "Describe permission on the group");
+  await tab.shows("/connections", "Describe permission on the cluster");
+  await tab.shows("/partitions/orders/0", "Describe permission on the topic");
+  await tab.shows("/partitions/missing/0", "Describe permission on the topic");
+  await tab.shows("/timeline?group=other", "Describe permission on the group");
   await logIn("admin", cluster.password);
 });
 
 test("a killed node is in the timeline with its cause", async () => {
   process.kill(cluster.nodes[2].pid, "SIGKILL");
-  const text = await shows("/timeline", "Node 3 is not responding", "Its address refused", "Broker 3 left the ISR");
+  const text = await tab.shows("/timeline", "Node 3 is not responding", "Its address refused", "Broker 3 left the ISR");
   assert.equal(text.split("Its address refused").length, 2, "two brokers' records make one event");
   await tab.check("diagnosis-timeline");
-  await shows("/partitions/orders/0", "Under-replicated", "Not responding", "Broker 3 was fenced.");
+  await tab.shows("/partitions/orders/0", "Under-replicated", "Not responding", "Broker 3 was fenced.");
   await tab.check("diagnosis-replicas");
 });

@@ -33,6 +33,16 @@ export async function eventually(check) {
   }
 }
 
+/**
+ * Returns `text`, which must contain all `parts`.
+ * @param {string} text
+ * @param {string[]} parts
+ */
+export function has(text, ...parts) {
+  parts.forEach((part) => assert(text.includes(part), `no "${part}" in: ${text}`));
+  return text;
+}
+
 export class Cluster {
   /** @type {{pid: number, state: string, address: string}[]} */
   nodes = [];
@@ -111,11 +121,14 @@ export class Tab {
   /** @type {string[]} */
   #errors = [];
 
-  /** @param {string} origin */
-  static async open(origin) {
+  /**
+   * @param {string} origin
+   * @param {object} more Further options of the browser.
+   */
+  static async open(origin, more = {}) {
     // Chromium's sandbox does not start as root or in most containers. `tidemark local` has its own CA.
     const options = { executablePath: TIDEMARK_CHROMIUM, args: ["--no-sandbox"], pipe: true, acceptInsecureCerts: true };
-    const browser = await require("puppeteer-core").launch(options);
+    const browser = await require("puppeteer-core").launch({ ...options, ...more });
     return new Tab(origin, browser, await browser.newPage());
   }
 
@@ -141,6 +154,15 @@ export class Tab {
   async go(path) {
     await this.page.goto(`${this.origin}/console${path}`);
     return this.text();
+  }
+
+  /**
+   * Opens a page until it has all `parts`, and returns its text.
+   * @param {string} path
+   * @param {string[]} parts
+   */
+  shows(path, ...parts) {
+    return eventually(async () => has(await this.go(path), ...parts));
   }
 
   /**

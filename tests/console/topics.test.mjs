@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Cluster, Tab, eventually } from "./harness.mjs";
+import { Cluster, Tab, eventually, has } from "./harness.mjs";
 
 /** Text that must stay text in a page and in a URL. */
 const MARKUP = `</textarea><b id="injected">'&x=../#`;
@@ -12,14 +12,6 @@ const ID = { name: "id", type: "long" };
 const cluster = new Cluster([]);
 /** @type {Tab} */
 let tab;
-
-/**
- * @param {string} text
- * @param {string[]} parts
- */
-function has(text, ...parts) {
-  parts.forEach((part) => assert(text.includes(part), `no "${part}" in: ${text}`));
-}
 
 /**
  * The first line of each value in the table of records.

@@ -10,11 +10,14 @@ use std::process::Command;
 const PACKAGES: &[&str] = &["axe-core@4.14.1", "puppeteer-core@24.31.0"];
 const TESTS: &[&str] = &[
     "tests/console/balance.test.mjs",
+    "tests/console/changes.test.mjs",
     "tests/console/cluster.test.mjs",
+    "tests/console/daily.test.mjs",
     "tests/console/diagnosis.test.mjs",
     "tests/console/directories.test.mjs",
     "tests/console/group_types.test.mjs",
     "tests/console/hanging.test.mjs",
+    "tests/console/logins.test.mjs",
     "tests/console/tiers.test.mjs",
     "tests/console/topics.test.mjs",
 ];

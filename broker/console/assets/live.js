@@ -1,5 +1,6 @@
 // @ts-check
-// Refreshes the content of a page whose `main` has `data-live`, while the page is visible, and shows its age.
+// Refreshes the content of a page whose `main` has `data-live`, while the page is visible. Every page with
+// numbers shows their age.
 
 const INTERVAL_MS = 5000;
 const TIMEOUT_MS = 15000;
@@ -25,7 +26,9 @@ function showAge(main) {
   const seconds = Math.round((Date.now() - loadedAt) / 1000);
   const age = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
   const label = main.querySelector(".age");
-  if (label) label.textContent = `Updated ${age} ago${isInUse(main) ? ", paused while you use the page" : ""}`;
+  const isLive = "live" in main.dataset;
+  const pause = isLive && isInUse(main) ? ", paused while you use the page" : "";
+  if (label && (isLive || main.querySelector("table, .stats"))) label.textContent = `${isLive ? "Updated" : "Loaded"} ${age} ago${pause}`;
 }
 
 /**
@@ -81,10 +84,10 @@ async function keepCurrent(main) {
 }
 
 const main = document.querySelector("main");
-if (main && "live" in main.dataset) {
+if (main) {
   showAge(main);
   setInterval(() => showAge(main), AGE_INTERVAL_MS);
-  void keepCurrent(main);
+  if ("live" in main.dataset) void keepCurrent(main);
 }
 
 export {};

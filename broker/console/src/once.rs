@@ -26,8 +26,8 @@ impl Once {
         format!("{:016x}", cx.session.node().draw())
     }
 
-    /// Runs `change`, unless this principal has sent the same `form` with this `token` before. The change has its own task,
-    /// because a browser abandons its first request when it sends the second.
+    /// Runs `change`, unless this principal has sent the same `form` with this `token` before. The change has
+    /// its own task, because a browser abandons its first request when it sends the second.
     pub async fn run(
         &self,
         cx: &Context,

@@ -66,4 +66,6 @@ pub struct WriteOptions {
     pub latest_schema: Option<Schema>,
     /// CSV only: start with a byte order mark, without which Excel does not read the file as UTF-8.
     pub bom: bool,
+    /// CSV only: write text without the apostrophe that keeps a spreadsheet from changing or evaluating it.
+    pub is_plain: bool,
 }

@@ -14,6 +14,7 @@ mod batches;
 mod cluster;
 mod compaction;
 mod coordinators;
+mod copies;
 mod corruption;
 mod creation;
 mod deletions;

@@ -1,5 +1,7 @@
 //! Tests the `groups`, `configs`, `topics`, `cluster` and `reassign` commands and their JSON output.
 
+mod clients;
+mod copies;
 mod directories;
 mod groups;
 mod quotas;

@@ -371,3 +371,19 @@ fn security_tools_print_the_same_as_on_kafka() {
     println!("{}", tidemark.run(&mut compare).expect("CompareTools.java").text());
     tidemark.assert_no_secret_logged();
 }
+
+#[test]
+fn running_cluster_is_secured_as_the_manual_says_without_a_failed_write() {
+    use tidemark_tests::{Broker, binary, directory, free_port, python, root, script};
+    let Some(python) = python().filter(|_| !Broker::skips_own()) else { return };
+    for quorum in ["dynamic", "static"] {
+        let (home, page) = (directory(), root().join("docs/operate/secure-a-cluster.md"));
+        let paths = [std::path::absolute(binary()).unwrap(), home.path().to_owned(), page];
+        let mut arguments = Vec::from_iter(paths.iter().map(|path| path.display().to_string()));
+        arguments.push(quorum.to_owned());
+        arguments.extend((0..4).map(|_| free_port().to_string()));
+        let arguments = Vec::from_iter(arguments.iter().map(String::as_str));
+        let output = script(&python, "secure_running.py", &arguments).expect(quorum);
+        assert_eq!(output.text().matches("acknowledged records were read at their offsets").count(), 2);
+    }
+}

@@ -3,7 +3,7 @@
 
 use crate::{Outcome, cargo};
 
-const EXAMPLES: &[&str] = &["pipeline", "streams", "spark", "flink", "storm", "hdfs"];
+const EXAMPLES: &[&str] = &["pipeline", "connect", "streams", "spark", "flink", "storm", "hdfs"];
 
 pub(super) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|name| !EXAMPLES.contains(&name.as_str())) {

@@ -51,8 +51,8 @@ pub(super) async fn export(
     let (format, content_type) = match form.format.as_str() {
         "jsonl" => (Format::JsonLines, "application/x-ndjson"),
         "json" => (Format::Json, "application/json"),
-        "csv" => (Format::Csv, "text/csv; charset=utf-8"),
-        _ => return Err(PageError::bad_request("The format must be jsonl, json or csv.")),
+        "csv" | "plain" => (Format::Csv, "text/csv; charset=utf-8"),
+        _ => return Err(PageError::bad_request("The format must be jsonl, json, csv or plain.")),
     };
     let (selection, topic) = (form.selection().map_err(PageError::bad_request)?, cx.topic(&name).await?);
     let partitions = selection.partitions(topic.partitions.len() as i32).map_err(PageError::bad_request)?;
@@ -66,7 +66,8 @@ pub(super) async fn export(
     let mut options = WriteOptions { metadata: Metadata::ALL, ..WriteOptions::default() };
     if format == Format::Csv {
         let latest = cx.session.latest_schema(&Side::Value.subject(&name)).await.ok().flatten();
-        (options.latest_schema, options.bom) = (latest.map(|latest| latest.schema), true);
+        options.is_plain = form.format == "plain";
+        (options.latest_schema, options.bom) = (latest.map(|latest| latest.schema), !options.is_plain);
     }
     let (mut search, hits) = (form.search(&selection, Direction::Forward), Vec::new().into_iter());
     let (needs_schemas, writer) = (form.stored.is_empty(), Writer::new(format, options));

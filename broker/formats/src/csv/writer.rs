@@ -2,7 +2,7 @@
 
 use super::header::{CellType, Empty};
 use super::rows::DELIMITERS;
-use super::text_mark::mark;
+use super::text_mark;
 use super::{COLUMNS_MAX, reserved};
 use crate::content::Content;
 use crate::error::{WriteError, shorten};
@@ -17,6 +17,8 @@ use std::collections::BTreeMap;
 
 /// The names of columns with their cells, which are not quoted yet.
 type NamedCells<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
+/// Turns a text into its cell.
+type Mark = fn(&str) -> Cow<'_, str>;
 
 pub(crate) struct CsvWriter {
     metadata: Metadata,
@@ -26,12 +28,15 @@ pub(crate) struct CsvWriter {
     is_selection: bool,
     has_header: bool,
     bom: bool,
+    mark: Mark,
     /// The schema of the last value that had one, and the types of its fields.
     types: Option<(Schema, BTreeMap<String, CellType>)>,
 }
 
 impl CsvWriter {
-    pub(crate) fn new(WriteOptions { metadata, columns, latest_schema, bom }: WriteOptions) -> CsvWriter {
+    pub(crate) fn new(
+        WriteOptions { metadata, columns, latest_schema, bom, is_plain }: WriteOptions,
+    ) -> CsvWriter {
         let is_selection = columns.is_some();
         let mut writer = CsvWriter {
             metadata,
@@ -39,6 +44,7 @@ impl CsvWriter {
             is_selection,
             has_header: false,
             bom,
+            mark: if is_plain { |text| text.into() } else { text_mark::mark },
             types: None,
         };
         for (is_wanted, name) in [
@@ -91,7 +97,7 @@ impl CsvWriter {
             }
         }
         // The reader rejects a row that repeats the header, unless all of its cells are quoted.
-        let is_name = |name: &str, cell: &str| cell.ends_with(name) && cell == mark(name);
+        let is_name = |name: &str, cell: &str| cell.ends_with(name) && cell == (self.mark)(name);
         let repeats_header = self.columns.iter().all(|(name, index)| is_name(name, &row[*index]));
         Ok(with_line(self.take_header(), &row, repeats_header))
     }
@@ -103,7 +109,7 @@ impl CsvWriter {
         }
         let mut names = vec![Cow::Borrowed(""); self.columns.len()];
         for (name, index) in &self.columns {
-            names[*index] = mark(name);
+            names[*index] = (self.mark)(name);
         }
         with_line(if self.bom { "\u{feff}" } else { "" }.to_owned(), &names, false)
     }
@@ -135,7 +141,7 @@ impl CsvWriter {
             add((reserved::HEADERS, Some(json::writer::headers(record))));
         }
         if metadata.key {
-            add(whole(&Content::key(record)?, reserved::KEY, reserved::KEY_BASE64));
+            add(whole(&Content::key(record)?, reserved::KEY, reserved::KEY_BASE64, self.mark));
         }
         match (value, record.value.schema) {
             (Content::Json(json), schema) if json.starts_with("{\"") => {
@@ -143,7 +149,7 @@ impl CsvWriter {
             }
             // Without a schema the reader takes the cell as it is, so a JSON string keeps its quotes.
             (Content::Json(json), None) => cells.push((reserved::VALUE.into(), json.into())),
-            (value, _) => add(whole(value, reserved::VALUE, reserved::VALUE_BASE64)),
+            (value, _) => add(whole(value, reserved::VALUE, reserved::VALUE_BASE64, self.mark)),
         }
         Ok(cells)
     }
@@ -154,7 +160,7 @@ impl CsvWriter {
         schema: Option<&Schema>,
         cells: &mut NamedCells<'a>,
     ) -> Result<(), WriteError> {
-        let types = schema.map(|schema| self.types(schema));
+        let (mark, types) = (self.mark, schema.map(|schema| self.types(schema)));
         let cell_type =
             |name: &str| types.and_then(|types| types.get(name)).copied().unwrap_or(CellType::ANY);
         let is_implied = |member: &syntax::Member<'_>| match member.json {
@@ -169,7 +175,8 @@ impl CsvWriter {
                 return Err(WriteError::ReservedName(member.name.into_owned()));
             }
             let is_empty = may_be_empty && is_implied(&member);
-            let cell = if is_empty { "".into() } else { cell(member.json, || cell_type(&member.name).kind) };
+            let cell =
+                if is_empty { "".into() } else { cell(member.json, mark, || cell_type(&member.name).kind) };
             cells.push((member.name, cell));
         }
         Ok(())
@@ -193,16 +200,17 @@ fn whole(
     content: &Content<'_>,
     column: &'static str,
     base64_column: &'static str,
+    mark: Mark,
 ) -> (&'static str, Option<String>) {
     match content {
         Content::Null => (column, None),
-        Content::Json(json) => (column, Some(cell(json, || FieldType::Any).into_owned())),
+        Content::Json(json) => (column, Some(cell(json, mark, || FieldType::Any).into_owned())),
         Content::Text(text) => (column, Some(mark(text).into_owned())),
         Content::Binary(bytes) => (base64_column, Some(mark(&STANDARD.encode(bytes)).into_owned())),
     }
 }
 
-fn cell(json: &str, kind: impl Fn() -> FieldType) -> Cow<'_, str> {
+fn cell(json: &str, mark: Mark, kind: impl Fn() -> FieldType) -> Cow<'_, str> {
     let is_numeric = || matches!(kind(), FieldType::Integer | FieldType::Number | FieldType::Decimal);
     match syntax::string(json) {
         None => json.into(),

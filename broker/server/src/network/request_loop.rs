@@ -246,10 +246,10 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
         let (api, version) = (parsed.api, parsed.version);
         let applied = handlers::apply(context, connection, parsed, arrived).await;
         drop(std::mem::take(&mut connection.memory));
+        let outcome = applied.map_err(CloseReason::Malformed)?;
         if connection.is_follower != was_follower {
             connection.stats.activity.with(|activity| activity.is_follower = connection.is_follower);
         }
-        let outcome = applied.map_err(CloseReason::Malformed)?;
         if let Outcome::Ready(Ok(response)) = &outcome {
             pending_bytes = response.parts.iter().map(Bytes::len).sum();
         }

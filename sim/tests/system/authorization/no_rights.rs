@@ -274,6 +274,12 @@ fn admin_cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) ->
                 client_software_version: "1".into()
             }),
         )],
+        ApiKey::GetTelemetrySubscriptions => {
+            vec![case(FILTERED, get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest::default())]
+        }
+        ApiKey::PushTelemetry => {
+            vec![case(ErrorCode::InvalidRequest, push_telemetry::PushTelemetryRequest::default())]
+        }
         ApiKey::Metadata => {
             let all =
                 metadata::MetadataRequest { allow_auto_topic_creation: true, ..single::all_topics(version) };

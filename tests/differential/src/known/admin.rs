@@ -12,6 +12,7 @@ pub const KNOWN: &[Known] = &[
         let offered = |key| protocol::supported().iter().any(|api| api.key as i16 == key);
         d.tidemark.is_null() && key.is_some_and(|key| !offered(key))
     }),
+    response("telemetry-apis", |d| d.kafka.is_null() && matches!(d.key_in("ApiKeys"), Some("71" | "72"))),
     response("one-metadata-version", |d| {
         d.key_in("SupportedFeatures") == Some("metadata.version")
             && (d.field() == "MinVersion" || d.field() == "MaxVersion")

@@ -14,8 +14,8 @@ use std::path::PathBuf;
 /// Options of `tidemark doctor`.
 #[derive(Debug, Args)]
 pub struct Doctor {
-    /// Also write the cluster's state to this new file, as JSON, for a bug report. It has names and addresses,
-    /// but no secrets and no records.
+    /// Also write the cluster's state to this new file, as JSON, for a bug report. It has names and
+    /// addresses, but no secrets and no records.
     #[arg(long, value_name = "FILE")]
     bundle: Option<PathBuf>,
 

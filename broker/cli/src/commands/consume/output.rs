@@ -104,6 +104,11 @@ pub struct OutputOptions {
     #[arg(long, requires = "format")]
     pub bom: bool,
 
+    /// Write the CSV's text unchanged, for a database or a script. By default, text that a spreadsheet would
+    /// take for a formula, a number or a date gets a leading apostrophe.
+    #[arg(long, requires = "format")]
+    pub plain: bool,
+
     /// The schema registry. Defaults to schema.registry.url in --command-config, or else to the brokers.
     #[arg(long, value_name = "URL", requires = "layout")]
     pub schema_registry: Option<String>,
@@ -118,8 +123,8 @@ impl OutputOptions {
     pub fn check(&self) -> Result<(), String> {
         match self.format == Some(FileFormat::Csv) {
             true if self.print_topic => Err("--print-topic does not apply to --format csv".to_owned()),
-            false if self.columns.is_some() || self.bom => {
-                Err("--columns and --bom apply only to --format csv".to_owned())
+            false if self.columns.is_some() || self.bom || self.plain => {
+                Err("--columns, --bom and --plain apply only to --format csv".to_owned())
             }
             _ => Ok(()),
         }
@@ -293,8 +298,13 @@ impl<'a> Printer<'a> {
 
     async fn new_writer(&mut self, may_have_schema: bool) -> Writer {
         let (topic, output, metadata) = (self.topic, self.options, self.options.metadata());
-        let mut options =
-            WriteOptions { metadata, columns: output.columns.clone(), bom: output.bom, latest_schema: None };
+        let mut options = WriteOptions {
+            metadata,
+            columns: output.columns.clone(),
+            bom: output.bom,
+            is_plain: output.plain,
+            latest_schema: None,
+        };
         if output.format != Some(FileFormat::Csv) {
             return Writer::new(formats::Format::JsonLines, options);
         }

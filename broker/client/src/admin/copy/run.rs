@@ -32,8 +32,8 @@ impl Admin {
 }
 
 impl TopicCopy {
-    /// Copies until the end, or until `report` returns false. Without `registries`, schema IDs are not checked.
-    /// After an error, a new plan for the same request continues the copy.
+    /// Copies until the end, or until `report` returns false. Without `registries`, schema IDs are not
+    /// checked. After an error, a new plan for the same request continues the copy.
     pub fn run<'a>(
         mut self,
         registries: Option<&'a mut dyn SchemaSource>,

@@ -16,7 +16,7 @@ fn or_error<T>(result: Result<T, &AdminError>, convert: impl FnOnce(T) -> Value)
 }
 
 /// The brokers already hide passwords, but a URL may contain one.
-fn config_json(entries: &Vec<ConfigEntry>) -> Value {
+fn config_json(entries: &[ConfigEntry]) -> Value {
     let set = entries.iter().filter(|it| it.source != ConfigSource::Default);
     let value = |it: &ConfigEntry| it.value.as_deref().filter(|_| !it.is_sensitive).map(without_credentials);
     set.map(|it| json!({"key": it.name, "value": value(it), "source": it.source.name()})).collect()
@@ -41,7 +41,7 @@ impl Admin {
                 topic_json(it, or_error(overrides.as_ref(), |all| json!(all.get(&it.name))))
             };
             let brokers = brokers.iter().map(|it| {
-                let configs = broker_configs.get(&it.id).map(|configs| or_error(configs.as_ref(), config_json));
+                let configs = broker_configs.get(&it.id).map(|configs| or_error(configs.as_deref(), config_json));
                 let address = it.endpoint.as_ref().map(ToString::to_string);
                 json!({"id": it.id, "address": address, "rack": it.rack, "fenced": it.is_fenced, "configs": configs})
             });

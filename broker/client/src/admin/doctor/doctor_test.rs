@@ -11,7 +11,8 @@ fn sound() -> Examination {
         leader: Some(1),
         replicas: vec![1, 2, 3],
         in_sync: vec![1, 2, 3],
-        ..Default::default()
+        index: 0,
+        leader_epoch: 0,
     };
     let topic = TopicDescription {
         name: "t".into(),

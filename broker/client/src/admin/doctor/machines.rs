@@ -12,8 +12,10 @@ const DAY_MS: i64 = 86_400_000;
 const CERTIFICATE_DAYS_MIN: i64 = 30;
 /// The usage at which the balancer begins to move replicas away by default.
 const USED_PERCENT_MAX: u64 = 80;
-/// A lower limit on open files does not suffice for some thousand connections and partitions.
-const DESCRIPTORS_MIN: u64 = 65_536;
+/// Lower limits on open files do not suffice for some thousand connections and partitions, and for a large
+/// cluster.
+const DESCRIPTORS_MIN: u64 = 8_192;
+const DESCRIPTORS_ADVISED: u64 = 65_536;
 /// Retention, token expiry and the timeline compare the clocks of several nodes.
 const CLOCK_OFFSET_MS_MAX: i64 = 1_000;
 
@@ -124,13 +126,11 @@ fn check_processes(nodes: &[NodeFacts], found: &mut Findings) {
         all.filter(move |(_, it)| is_found(it.0, it.1))
             .map(|(id, (open, limit))| format!("node {id} ({open} of {limit} open)"))
     };
-    let low = files(|open, limit| limit < DESCRIPTORS_MIN || open > limit / 100 * USED_PERCENT_MAX);
-    found.about(
-        ("files", Problem),
-        "the limit on open files is low on",
-        low,
-        "set LimitNOFILE=1048576, or raise `ulimit -Hn`, and restart the node",
-    );
+    let remedy = "set LimitNOFILE=1048576, or raise `ulimit -Hn`, and restart the node";
+    let exhausted = files(|open, limit| limit < DESCRIPTORS_MIN || open > limit / 100 * USED_PERCENT_MAX);
+    found.about(("files", Problem), "the limit on open files is too low on", exhausted, remedy);
+    let low = files(|_, limit| (DESCRIPTORS_MIN..DESCRIPTORS_ADVISED).contains(&limit));
+    found.about(("files", Advice), "the limit on open files leaves little room to grow on", low, remedy);
     let by_clock = |node: &&NodeFacts| node.clock_offset_ms;
     if let Some((slow, fast)) = nodes.iter().min_by_key(by_clock).zip(nodes.iter().max_by_key(by_clock))
         && let ms @ CLOCK_OFFSET_MS_MAX.. = fast.clock_offset_ms.saturating_sub(slow.clock_offset_ms)

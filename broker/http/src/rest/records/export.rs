@@ -124,6 +124,7 @@ fn write_options(format: Option<Format>, mut parameters: Parameters) -> Result<W
         options.metadata = metadata.unwrap_or_default();
         options.columns = parameters.list("columns");
         options.bom = parameters.flag("bom")?;
+        options.is_plain = parameters.flag("plain")?;
     }
     parameters.finish().map(|()| options)
 }

@@ -56,6 +56,7 @@ pub(super) fn routes(producers: &Producers) -> RouteSet {
         .query("metadata", "all, none, or some of partition, offset, timestamp, key and headers")
         .query("columns", "CSV: the fields to write, separated by commas")
         .query("bom", "CSV: whether to begin with a byte order mark, which Excel needs")
+        .query("plain", "CSV: whether to write text unchanged, without an apostrophe for spreadsheets")
         .produces(&[JSON, JSON_LINES, CSV, EVENT_STREAM]);
     writes.finish().merge(reads.finish())
 }

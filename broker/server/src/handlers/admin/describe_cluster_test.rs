@@ -67,12 +67,13 @@ fn controller_listener_describes_only_controllers() {
         add(&mut image, record.into());
     }
     let request = DescribeClusterRequest { endpoint_type: 2, ..DescribeClusterRequest::default() };
-    let response = controllers(&image, Some(BrokerId(12)), &request);
+    let response = controllers(&image, Some(BrokerId(12)), "C", &request);
     let shown: Vec<_> =
         response.brokers.iter().map(|node| (node.broker_id, &*node.host, node.port)).collect();
     assert_eq!((response.error_code, response.endpoint_type, response.controller_id), (0, 2, 12));
     assert_eq!(shown, [(11, "host11", 9093), (12, "host12", 9095)]);
-    assert_eq!(controllers(&image, None, &request).controller_id, -1);
-    let response = controllers(&image, Some(BrokerId(12)), &DescribeClusterRequest::default());
+    assert_eq!(controllers(&image, None, "C", &request).controller_id, -1);
+    assert_eq!(controllers(&image, None, "D", &request).brokers[0].port, 9094);
+    let response = controllers(&image, Some(BrokerId(12)), "C", &DescribeClusterRequest::default());
     assert_eq!((response.error_code, response.brokers.len()), (114, 0));
 }

@@ -66,8 +66,8 @@ pub enum Command {
     SetReplicas(SetReplicas),
     /// Show the start offset, the last stable offset and the end offset of each partition.
     Offsets(Offsets),
-    /// Copy records to another topic with their partitions, timestamps and headers. The same command continues
-    /// an interrupted copy without duplicates.
+    /// Copy records to another topic with their partitions, timestamps and headers. The same command
+    /// continues an interrupted copy without duplicates.
     Copy(copy::Copy),
     /// Preview the deletion of a topic's oldest records, or delete them with --execute.
     DeleteRecords(DeleteRecords),

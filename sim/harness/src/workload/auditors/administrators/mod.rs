@@ -3,6 +3,7 @@
 
 mod appends;
 mod balancing;
+mod clients;
 mod cluster;
 mod deletions;
 mod filters;
@@ -109,7 +110,8 @@ async fn operate(
             }
             describe(client, session).await;
             searches::search(client, session).await;
-            filters::query(client, session).await
+            filters::query(client, session).await;
+            clients::push_and_query(client, session).await
         }
     }
 }
