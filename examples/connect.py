@@ -29,7 +29,7 @@ def start_worker(example: Example, ports: dict[int, object], port: int) -> None:
     (example.directory / "worker.properties").write_text(page_file("worker.properties", ports))
     example.start("connect", java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"), port)
     log = example.directory / "connect.log"
-    example.wait("the worker to join its group", lambda: "Finished starting connectors and tasks" in log.read_text())
+    example.wait("the worker to start", lambda: "Kafka Connect started" in log.read_text())
 
 
 def main() -> None:

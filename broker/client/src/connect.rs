@@ -77,9 +77,10 @@ impl Connector {
         std::iter::once(&self.connector).chain(&self.tasks)
     }
 
-    /// `FAILED` if any task has failed, although Connect then still calls the connector `RUNNING`.
+    /// The worst state of the connector and its tasks. Connect calls a connector `RUNNING` whatever they do.
     pub fn state(&self) -> &str {
-        &self.units().find(|unit| unit.state == "FAILED").unwrap_or(&self.connector).state
+        let failed = self.units().find(|unit| unit.state == "FAILED");
+        &failed.or_else(|| self.units().find(|unit| unit.state != "RUNNING")).unwrap_or(&self.connector).state
     }
 
     /// The number of running tasks.

@@ -108,8 +108,12 @@ pub fn basic_authorization(user_info: &str) -> Secret {
 
 /// `text` without the logins in its URLs, and without the values of its parameters that look like secrets.
 pub fn without_credentials(text: &str) -> String {
-    let secret = r#"(?i)(://)[^/\s]*@|((?:password|pwd|secret|token|signature|sig|credential|key)\w*\s*=\s*)("[^"]*"|'[^']*'|[^\s&;]+)"#;
-    regex_lite::Regex::new(secret)
+    let login = r"(://|jdbc:oracle:\w+:)\S*@";
+    let assigned = r"(?:passw|pwd|secret|token|sig|credential|key)\w*\s*=";
+    let member = r#"(?:password|pwd|secret|token|(?:api|access|secret)\W?key)\\?["']?\s*:"#;
+    let scheme = r"bearer\s|authorization\W+basic\s";
+    let value = r#""(?:\\.|[^"\\])*"|'[^']*'|\{[^}]*\}|[^\s&;]+"#;
+    regex_lite::Regex::new(&format!(r"(?i){login}|((?:{assigned}|{member}|{scheme})\s*)(?:{value})"))
         .expect("the pattern is valid")
         .replace_all(text, "$1$2(hidden)")
         .into_owned()

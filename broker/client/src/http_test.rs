@@ -230,4 +230,14 @@ fn credentials_are_hidden_in_urls_and_parameters() {
         "at https://ann:p@ss@db/x and jdbc:pg://db/x?user=ann&Password=s3&ssl=true; token = \"a b\" failed";
     let hidden = "at https://(hidden)db/x and jdbc:pg://db/x?user=ann&Password=(hidden)&ssl=true; token = (hidden) failed";
     assert_eq!(without_credentials(text), hidden);
+    for text in [
+        r#"{"connection.password":"a\" s3","user":"ann"}"#,
+        "jdbc:oracle:thin:ann/s3@db:1521:x",
+        "Authorization: Bearer s3",
+        "Authorization: Basic s3",
+        "amqp://ann:a/s3@host",
+        "jdbc:sqlserver://db;password={a;s3};encrypt=true",
+    ] {
+        assert!(!without_credentials(text).contains("s3"), "{text}");
+    }
 }

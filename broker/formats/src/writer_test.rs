@@ -94,10 +94,10 @@ fn json_has_metadata_and_no_raw_control_characters() {
 #[test]
 fn plain_csv_has_each_text_unchanged() {
     let (options, mut out) = (WriteOptions { is_plain: true, ..WriteOptions::default() }, Vec::new());
-    let record = value(br#"{"=a":"+49301","b":"01067","c":"","d":"'5'"}"#);
+    let record = value(br#"{"=a":"+49301","b":"01067","c":"","d":"'5'","e":null}"#);
     Writer::new(Format::Csv, options).write(&record, &mut out).unwrap();
     assert_eq!(
         String::from_utf8(out).unwrap().lines().collect::<Vec<_>>(),
-        ["=a,b,c,d", "+49301,01067,,'5'"]
+        ["=a,b,c,d,e", r#"+49301,01067,"",'5',"#]
     );
 }

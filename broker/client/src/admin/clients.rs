@@ -30,7 +30,17 @@ impl Subscription {
         if self.metrics.trim().is_empty() {
             return Err("a subscription needs metrics: give prefixes of their names, or * for all".to_owned());
         }
-        for (attribute, pattern) in self.matches.split(',').filter_map(|member| member.split_once('=')) {
+        if self.metrics.split(',').any(|prefix| prefix.contains('*') && prefix.trim() != "*") {
+            return Err(
+                "a prefix of metrics has no *: give the start of their names, or only * for all".to_owned()
+            );
+        }
+        for member in self.matches.split(',').filter(|member| !member.trim().is_empty()) {
+            let Some((attribute, pattern)) = member.split_once('=') else {
+                return Err(format!(
+                    "{member:?} is not ATTRIBUTE=PATTERN, and a pattern cannot have a comma"
+                ));
+            };
             regex_lite::Regex::new(pattern.trim())
                 .map_err(|why| format!("the pattern for {attribute} is not a regular expression: {why}"))?;
         }

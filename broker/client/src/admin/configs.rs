@@ -318,14 +318,18 @@ impl Admin {
 
 /// A broker may set a topic's `retention.ms` as `log.retention.hours`.
 fn inherited(config: &DescribeConfigsResourceResult) -> Option<String> {
-    let own = ConfigSource::from_wire(config.config_source) == ConfigSource::Topic;
-    let lower = config.synonyms.get(usize::from(own))?;
-    let factor: i64 = match lower.name.rsplit('.').next()? {
-        "hours" if lower.name != config.name => 3_600_000,
-        "minutes" if lower.name != config.name => 60_000,
-        _ => return lower.value.clone(),
+    let lower = config.synonyms.get(1)?;
+    if lower.name == config.name { lower.value.clone() } else { in_ms(&lower.name, lower.value.as_ref()?) }
+}
+
+/// The value of a config in hours or minutes as milliseconds, and any other value as it is.
+pub(super) fn in_ms(name: &str, value: &str) -> Option<String> {
+    let factor: i64 = match name.rsplit('.').next()? {
+        "hours" => 3_600_000,
+        "minutes" => 60_000,
+        _ => return Some(value.to_owned()),
     };
-    Some(lower.value.as_ref()?.parse::<i64>().ok()?.saturating_mul(factor).to_string())
+    Some(value.parse::<i64>().ok()?.saturating_mul(factor).to_string())
 }
 
 fn altered(resource: &ConfigResource, changes: &[ConfigChange]) -> AlterConfigsResource {

@@ -148,7 +148,11 @@ impl Admin {
                 target = ResetTarget::Listed(offsets);
             }
             let committed = self.positions(group).await?.0;
-            self.plan_reset_from(committed, selections, target).await
+            let changes = self.plan_reset_from(committed, selections, target).await?;
+            if changes.is_empty() && !selections.is_empty() {
+                return Err(AdminError::invalid("there are no offsets for these partitions".to_owned()));
+            }
+            Ok(changes)
         })
     }
 

@@ -1,9 +1,9 @@
 //! Previews of the changes that delete a topic's records: a deletion by offset or time, and a lower limit in
-//! its configs.
+//! its configs or in the brokers' defaults.
 
+use super::configs::in_ms;
 use super::{
-    Admin, AdminError, ConfigChange, ConfigEntry, ConfigResource, OffsetChange, ResetTarget, TIERED_CONFIG,
-    TopicSelection,
+    Admin, AdminError, ConfigChange, ConfigResource, OffsetChange, ResetTarget, TIERED_CONFIG, TopicSelection,
 };
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
@@ -27,14 +27,27 @@ struct Keeping {
     limits: [u64; 2],
 }
 
+/// The topic configs of [`Keeping`], each with the broker config that supplies its default.
+const KEEPING_CONFIGS: [(&str, Option<&str>); 4] = [
+    ("cleanup.policy", Some("log.cleanup.policy")),
+    ("retention.ms", Some("log.retention.ms")),
+    ("retention.bytes", Some("log.retention.bytes")),
+    (TIERED_CONFIG, None),
+];
+/// Kafka's default for `retention.ms`, which is seven days.
+const RETENTION_MS_DEFAULT: &str = "604800000";
+/// The topics whose losses are counted after a change of the brokers' configs.
+const TOPICS_COUNTED_MAX: usize = 10;
+
+type Values = BTreeMap<String, String>;
+
 impl Keeping {
-    fn of(entries: &[ConfigEntry], changes: &[ConfigChange]) -> Keeping {
+    fn of(values: &Values, changes: &[ConfigChange]) -> Keeping {
         let value = |name: &str| {
-            let entry = entries.iter().find(|entry| entry.name == name);
-            let now = entry.and_then(|entry| entry.value.clone()).unwrap_or_default();
+            let now = values.get(name).cloned().unwrap_or_default();
             changes.iter().filter(|change| change.name() == name).fold(now, |now, change| match change {
                 ConfigChange::Set(_, value) => value.clone(),
-                ConfigChange::Delete(_) => entry.and_then(|entry| entry.inherited.clone()).unwrap_or(now),
+                ConfigChange::Delete(_) => now,
                 ConfigChange::Append(_, items) => format!("{now},{items}"),
                 ConfigChange::Subtract(_, items) => {
                     items.split(',').fold(now, |now, it| now.replace(it.trim(), ""))
@@ -49,6 +62,12 @@ impl Keeping {
             is_tiered: value(TIERED_CONFIG).trim().eq_ignore_ascii_case("true"),
             limits: ["retention.ms", "retention.bytes"].map(limit),
         }
+    }
+
+    fn keeps_less_than(&self, before: &Keeping) -> bool {
+        self.compacts && !before.compacts
+            || before.is_tiered && !self.is_tiered
+            || self.limits.iter().zip(before.limits).any(|(new, old)| *new < old)
     }
 }
 
@@ -104,29 +123,117 @@ impl Admin {
     /// They delete whole segments, so the numbers are upper bounds. `size` formats bytes.
     pub fn config_losses<'a>(
         &'a mut self,
-        topic: &'a str,
+        resource: &'a ConfigResource,
         changes: &'a [ConfigChange],
         size: fn(u64) -> String,
     ) -> BoxFuture<'a, Result<Vec<String>, AdminError>> {
         Box::pin(async move {
-            let entries = self.describe_configs(&ConfigResource::Topic(topic.to_owned())).await?;
-            let (before, after) = (Keeping::of(&entries, &[]), Keeping::of(&entries, changes));
-            let [ms, bytes] = [0, 1].map(|at| Some(after.limits[at]).filter(|new| *new < before.limits[at]));
+            let changes = self.keeping_changes(resource, changes).await?;
+            let (topics, overrides) = match resource {
+                _ if changes.is_empty() => return Ok(Vec::new()),
+                ConfigResource::Topic(topic) => (vec![topic.clone()], BTreeMap::new()),
+                _ => {
+                    let topics = Vec::from_iter(self.topics().await?.into_iter().map(|topic| topic.name));
+                    let overrides = self.topic_overrides(&topics).await?;
+                    (topics, overrides)
+                }
+            };
+            let mut affected = Vec::new();
+            for (topic, values) in self.topic_config_values(&topics, &KEEPING_CONFIGS.map(|it| it.0)).await? {
+                let applies =
+                    |it: &&ConfigChange| overrides.get(&topic).is_none_or(|own| !own.contains_key(it.name()));
+                let changes = Vec::from_iter(changes.iter().filter(applies).cloned());
+                let (before, after) = (Keeping::of(&values, &[]), Keeping::of(&values, &changes));
+                affected.extend(after.keeps_less_than(&before).then_some((topic, before, after)));
+            }
             let mut losses = Vec::new();
-            if before.is_tiered && !after.is_tiered {
-                losses.push("the topic's segments in the object store".to_owned());
+            for (topic, before, after) in affected.iter().take(TOPICS_COUNTED_MAX) {
+                let own = self.topic_losses(topic, before, after, size).await.into_iter();
+                losses.extend(own.map(|loss| match resource {
+                    ConfigResource::Topic(_) => loss,
+                    _ => format!("from {topic} {loss}"),
+                }));
             }
-            if after.compacts && !before.compacts {
-                losses.push("every record that a later one with the same key follows".to_owned());
-            }
-            if let Some(ms) = ms {
-                losses.extend(self.loss_by_age(topic, ms).await);
-            }
-            if let Some(bytes) = bytes {
-                losses.extend(self.loss_by_size(topic, bytes, before.is_tiered, size).await);
-            }
+            let rest = affected.len().saturating_sub(TOPICS_COUNTED_MAX);
+            losses.extend((rest > 0).then(|| format!("possibly records of {rest} more topics")));
             Ok(losses)
         })
+    }
+
+    /// The changes that decide which records stay, under the names of topic configs. A deletion becomes the
+    /// value that applies afterwards.
+    async fn keeping_changes(
+        &mut self,
+        resource: &ConfigResource,
+        changes: &[ConfigChange],
+    ) -> Result<Vec<ConfigChange>, AdminError> {
+        let mut keeping = Vec::new();
+        for change in changes {
+            let is_changed = |(topic, broker): &(&str, Option<&str>)| match resource {
+                ConfigResource::Topic(_) => *topic == change.name(),
+                ConfigResource::Broker(_) | ConfigResource::BrokerDefaults => *broker == Some(change.name()),
+                _ => false,
+            };
+            let Some(name) = KEEPING_CONFIGS.into_iter().find(is_changed).map(|it| it.0.to_owned()) else {
+                continue;
+            };
+            keeping.extend(match change {
+                ConfigChange::Set(_, value) => Some(ConfigChange::Set(name, value.clone())),
+                ConfigChange::Append(_, items) => Some(ConfigChange::Append(name, items.clone())),
+                ConfigChange::Subtract(_, items) => Some(ConfigChange::Subtract(name, items.clone())),
+                ConfigChange::Delete(deleted) => {
+                    self.value_without(resource, deleted).await?.map(|value| ConfigChange::Set(name, value))
+                }
+            });
+        }
+        Ok(keeping)
+    }
+
+    /// The value of a config after its deletion, or `None` if that changes nothing.
+    async fn value_without(
+        &mut self,
+        resource: &ConfigResource,
+        name: &str,
+    ) -> Result<Option<String>, AdminError> {
+        let broker =
+            ConfigResource::Broker(*self.live_brokers().await?.first().ok_or_else(AdminError::omitted)?);
+        let described = if *resource == ConfigResource::BrokerDefaults { &broker } else { resource };
+        let entries = self.describe_configs(described).await?;
+        let Some(entry) = entries.into_iter().find(|it| it.name == name && it.is_set_on(resource)) else {
+            return Ok(None);
+        };
+        if entry.inherited.is_some() || name != "retention.ms" {
+            return Ok(entry.inherited.or_else(|| (name == TIERED_CONFIG).then(|| "false".to_owned())));
+        }
+        // Kafka lists no synonym if the brokers have their retention only in minutes or hours.
+        let entries = self.describe_configs(&broker).await.unwrap_or_default();
+        let in_ms = |name: &str| in_ms(name, entries.iter().find(|it| it.name == name)?.value.as_deref()?);
+        let inherited = ["log.retention.minutes", "log.retention.hours"].into_iter().find_map(in_ms);
+        Ok(Some(inherited.unwrap_or_else(|| RETENTION_MS_DEFAULT.to_owned())))
+    }
+
+    async fn topic_losses(
+        &mut self,
+        topic: &str,
+        before: &Keeping,
+        after: &Keeping,
+        size: fn(u64) -> String,
+    ) -> Vec<String> {
+        let [ms, bytes] = [0, 1].map(|at| Some(after.limits[at]).filter(|new| *new < before.limits[at]));
+        let mut losses = Vec::new();
+        if before.is_tiered && !after.is_tiered {
+            losses.push("the topic's segments in the object store".to_owned());
+        }
+        if after.compacts && !before.compacts {
+            losses.push("every record that a later one with the same key follows".to_owned());
+        }
+        if let Some(ms) = ms {
+            losses.extend(self.loss_by_age(topic, ms).await);
+        }
+        if let Some(bytes) = bytes {
+            losses.extend(self.loss_by_size(topic, bytes, before.is_tiered, size).await);
+        }
+        losses
     }
 
     /// A loss that cannot be counted is still reported.

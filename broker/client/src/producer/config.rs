@@ -33,6 +33,9 @@ pub struct ProducerConfig {
     pub acks: Acks,
     /// Whether retries are deduplicated (`enable.idempotence`). Requires [`Acks::All`].
     pub idempotent: bool,
+    /// Whether all later records of a partition fail after one has failed, so that none overtakes it. Needs
+    /// idempotence.
+    pub stops_at_failure: bool,
     /// How long a batch waits for more records (`linger.ms`).
     pub linger: Duration,
     /// The size in bytes at which a batch is sent (`batch.size`).
@@ -78,6 +81,7 @@ impl Default for ProducerConfig {
         ProducerConfig {
             acks: Acks::All,
             idempotent: true,
+            stops_at_failure: false,
             linger: Duration::from_millis(5),
             batch_bytes: 16_384,
             compression: Compression::None,

@@ -74,6 +74,8 @@ pub(super) struct PartitionQueue {
     gap: Option<Gap>,
     /// Whether a broker has fenced this producer ID and epoch.
     fenced: bool,
+    /// Whether a record has failed with [`ProducerConfig::stops_at_failure`].
+    has_stopped: bool,
     /// The producer ID that this queue can no longer use.
     spent: Option<ProducerId>,
     /// The buffer bytes used by the batches.
@@ -104,6 +106,7 @@ impl PartitionQueue {
             established: false,
             gap: None,
             fenced: false,
+            has_stopped: false,
             spent: None,
             charge: 0,
         }
@@ -151,7 +154,7 @@ impl PartitionQueue {
         identity: Option<ProducerIdAndEpoch>,
         context: QueueContext<'_>,
     ) -> Option<usize> {
-        if self.gap == Some(Gap::Certain) {
+        if self.gap == Some(Gap::Certain) || self.has_stopped {
             return None;
         }
         let retrying = self.sent.iter().position(|batch| !batch.is_in_flight());
@@ -225,12 +228,14 @@ impl PartitionQueue {
         };
         // Ignore a late response to an abandoned attempt.
         let Some(at) = self.sent.iter().position(sent) else { return };
+        let reported = outcomes.len();
         match attempt {
             Attempt::Acknowledged { base } => self.on_acknowledged(at, base, outcomes),
             Attempt::Lost => self.schedule_retry(at, true, None, context),
             Attempt::Unsent => self.schedule_retry(at, false, None, context),
             Attempt::Rejected { code, message } => self.on_error(at, code, message, context, outcomes),
         }
+        self.stop_after_failure(reported, context.config, outcomes);
         self.assert_invariants(context.config);
     }
 
@@ -247,6 +252,7 @@ impl PartitionQueue {
 
     /// Expires overdue batches, and bumps the epoch if there is a gap and all attempts have ended.
     pub(super) fn tick(&mut self, context: QueueContext<'_>, outcomes: &mut Vec<RecordOutcome>) {
+        let reported = outcomes.len();
         let overdue = |batch: &Batch| batch.created + context.config.delivery_timeout <= context.now;
         while self.waiting.front().is_some_and(overdue) {
             let batch = self.waiting.pop_front().expect("the queue is not empty");
@@ -279,7 +285,22 @@ impl PartitionQueue {
         if should_bump && !self.transactional {
             self.bump_epoch(outcomes);
         }
+        self.stop_after_failure(reported, context.config, outcomes);
         self.assert_invariants(context.config);
+    }
+
+    /// Stops if an outcome after the first `reported` ones is a failure, and then fails the other records
+    /// once their attempts have ended.
+    fn stop_after_failure(
+        &mut self,
+        reported: usize,
+        config: &ProducerConfig,
+        outcomes: &mut Vec<RecordOutcome>,
+    ) {
+        self.has_stopped |= config.stops_at_failure && outcomes[reported..].iter().any(|it| it.1.is_err());
+        if self.has_stopped && !self.sent.iter().any(Batch::is_in_flight) {
+            self.abort(&Cause::Closed, outcomes);
+        }
     }
 
     /// Fails all records with `cause`, because the producer is closing or cannot continue.

@@ -15,8 +15,10 @@ use schema::{FieldType, Schema};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// The names of columns with their cells, which are not quoted yet.
-type NamedCells<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
+/// A cell that is not quoted yet, or `None` for one without a value.
+type Cell<'a> = Option<Cow<'a, str>>;
+/// The names of columns with their cells.
+type NamedCells<'a> = Vec<(Cow<'a, str>, Cell<'a>)>;
 /// Turns a text into its cell.
 type Mark = fn(&str) -> Cow<'_, str>;
 
@@ -28,6 +30,7 @@ pub(crate) struct CsvWriter {
     is_selection: bool,
     has_header: bool,
     bom: bool,
+    is_plain: bool,
     mark: Mark,
     /// The schema of the last value that had one, and the types of its fields.
     types: Option<(Schema, BTreeMap<String, CellType>)>,
@@ -44,6 +47,7 @@ impl CsvWriter {
             is_selection,
             has_header: false,
             bom,
+            is_plain,
             mark: if is_plain { |text| text.into() } else { text_mark::mark },
             types: None,
         };
@@ -87,7 +91,7 @@ impl CsvWriter {
     pub(crate) fn write(&mut self, record: &Exported<'_>) -> Result<String, WriteError> {
         self.preview(record);
         let value = Content::value(record)?;
-        let mut row = vec![Cow::Borrowed(""); self.columns.len()];
+        let mut row = vec![None; self.columns.len()];
         for (name, cell) in self.cells(record, &value)? {
             match self.columns.get(&*name) {
                 Some(index) => row[*index] = cell,
@@ -98,7 +102,10 @@ impl CsvWriter {
         }
         // The reader rejects a row that repeats the header, unless all of its cells are quoted.
         let is_name = |name: &str, cell: &str| cell.ends_with(name) && cell == (self.mark)(name);
-        let repeats_header = self.columns.iter().all(|(name, index)| is_name(name, &row[*index]));
+        let repeats_header = self
+            .columns
+            .iter()
+            .all(|(name, index)| row[*index].as_ref().is_some_and(|cell| is_name(name, cell)));
         Ok(with_line(self.take_header(), &row, repeats_header))
     }
 
@@ -107,9 +114,9 @@ impl CsvWriter {
         if self.columns.is_empty() || std::mem::replace(&mut self.has_header, true) {
             return String::new();
         }
-        let mut names = vec![Cow::Borrowed(""); self.columns.len()];
+        let mut names = vec![None; self.columns.len()];
         for (name, index) in &self.columns {
-            names[*index] = (self.mark)(name);
+            names[*index] = Some((self.mark)(name));
         }
         with_line(if self.bom { "\u{feff}" } else { "" }.to_owned(), &names, false)
     }
@@ -132,7 +139,7 @@ impl CsvWriter {
     ) -> Result<NamedCells<'a>, WriteError> {
         let (metadata, mut cells) = (self.metadata, NamedCells::with_capacity(self.columns.len()));
         let mut add = |(name, cell): (&'static str, Option<String>)| {
-            cells.extend(cell.map(|cell| (name.into(), cell.into())));
+            cells.extend(cell.map(|cell| (name.into(), Some(cell.into()))));
         };
         add((reserved::PARTITION, metadata.partition.then(|| record.partition.to_string())));
         add((reserved::OFFSET, metadata.offset.then(|| record.offset.to_string())));
@@ -148,7 +155,7 @@ impl CsvWriter {
                 self.add_fields(json, schema, &mut cells)?;
             }
             // Without a schema the reader takes the cell as it is, so a JSON string keeps its quotes.
-            (Content::Json(json), None) => cells.push((reserved::VALUE.into(), json.into())),
+            (Content::Json(json), None) => cells.push((reserved::VALUE.into(), Some(json.into()))),
             (value, _) => add(whole(value, reserved::VALUE, reserved::VALUE_BASE64, self.mark)),
         }
         Ok(cells)
@@ -160,7 +167,7 @@ impl CsvWriter {
         schema: Option<&Schema>,
         cells: &mut NamedCells<'a>,
     ) -> Result<(), WriteError> {
-        let (mark, types) = (self.mark, schema.map(|schema| self.types(schema)));
+        let (mark, is_plain, types) = (self.mark, self.is_plain, schema.map(|schema| self.types(schema)));
         let cell_type =
             |name: &str| types.and_then(|types| types.get(name)).copied().unwrap_or(CellType::ANY);
         let is_implied = |member: &syntax::Member<'_>| match member.json {
@@ -174,9 +181,8 @@ impl CsvWriter {
             if reserved::ALL.contains(&&*member.name) {
                 return Err(WriteError::ReservedName(member.name.into_owned()));
             }
-            let is_empty = may_be_empty && is_implied(&member);
-            let cell =
-                if is_empty { "".into() } else { cell(member.json, mark, || cell_type(&member.name).kind) };
+            let is_empty = if is_plain { member.json == "null" } else { may_be_empty && is_implied(&member) };
+            let cell = (!is_empty).then(|| cell(member.json, mark, || cell_type(&member.name).kind));
             cells.push((member.name, cell));
         }
         Ok(())
@@ -221,13 +227,14 @@ fn cell(json: &str, mark: Mark, kind: impl Fn() -> FieldType) -> Cow<'_, str> {
 }
 
 /// Appends a line to `out`. Cells with any of the usual delimiters are quoted, because the user's locale
-/// selects a spreadsheet's.
-fn with_line(mut out: String, cells: &[Cow<'_, str>], quote_all: bool) -> String {
+/// selects a spreadsheet's. So is an empty text, which a database then tells from a missing value.
+fn with_line(mut out: String, cells: &[Cell<'_>], quote_all: bool) -> String {
     let is_special = |c: char| c == '"' || c.is_control() || DELIMITERS.contains(&c);
-    out.reserve(cells.iter().map(|cell| cell.len() + 3).sum());
+    out.reserve(cells.iter().flatten().map(|cell| cell.len() + 3).sum());
     for (index, cell) in cells.iter().enumerate() {
         out.extend((index > 0).then_some(','));
-        match quote_all || cell.contains(is_special) || cell.ends_with(' ') {
+        let Some(cell) = cell else { continue };
+        match quote_all || cell.is_empty() || cell.contains(is_special) || cell.ends_with(' ') {
             true => out.extend(["\"", &cell.replace('"', "\"\""), "\""]),
             false => out.push_str(cell),
         }

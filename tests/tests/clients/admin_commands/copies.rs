@@ -35,6 +35,24 @@ fn copy_that_is_killed_continues_without_duplicates() {
     assert_eq!(cli.json("configs describe --topic to retention.ms")[0]["value"], "-1");
     cli.produce("from", 1, 3);
     assert_eq!(cli.json("topics copy from to")["records"], 3);
+    cli.produce("from", 1, 4);
+    cli.text("topics delete-records from:1 --all --execute");
+    let notice = cli.with_input("topics copy from to", "").expect("a copy").stderr;
+    assert!(notice.contains("the records at 4 offsets were deleted from the source"), "{notice}");
+}
+
+#[test]
+fn copy_keeps_the_order_after_a_rejected_record() {
+    let broker = Broker::start(&[]);
+    let cli = Cli(broker.address());
+    cli.text("topics create from --partitions 1");
+    cli.text("topics create to --partitions 1 --config max.message.bytes=2000");
+    cli.with_input("produce from", &format!("a\nb\n{}\nc\nd\n", "x".repeat(5_000))).expect("produce");
+    cli.fails("topics copy from to", "has not stored the record at offset 2");
+    assert_eq!(cli.text("consume to --from-beginning -e"), "a\nb\n");
+    cli.text("configs set --topic to max.message.bytes=100000");
+    cli.text("topics copy from to");
+    assert!(cli.records("from", 1) == cli.records("to", 1));
 }
 
 #[test]
@@ -103,6 +121,7 @@ fn offsets_are_saved_loaded_and_copied() {
     cli.text("groups reset h --from-group g --execute");
     assert_eq!(cli.text("groups reset h --to-current --export"), "t,0,100\nt,1,7\n");
     cli.fails("groups reset h --from-group typo", "typo has no offsets");
+    cli.fails("groups reset new --topic t --to-current", "no offsets for these partitions");
 
     cli.text("topics delete-records t --before-offset 90 --execute");
     let described = cli.text("groups describe h --output json");
@@ -124,4 +143,9 @@ fn config_change_says_what_it_deletes() {
     assert!(deletes("set retention.bytes=10").contains("the oldest records"));
     assert!(deletes("append cleanup.policy=compact").contains("the same key"));
     assert_eq!([deletes("set retention.bytes=1GB"), deletes("set segment.ms=1h")], ["[]", "[]"]);
+
+    let defaults = "configs set --broker-defaults log.retention.bytes=10 --dry-run";
+    assert!(cli.json(defaults)["deletes"].to_string().contains("from t the oldest records"));
+    cli.text("configs set --topic t retention.bytes=1GB");
+    assert!(!cli.json(defaults)["deletes"].to_string().contains("from t "), "the topic's own limit applies");
 }

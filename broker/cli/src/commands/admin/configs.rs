@@ -182,13 +182,8 @@ async fn alter(
 ) -> Result<Report, Exit> {
     let keys: Vec<&str> = changes.iter().map(ConfigChange::name).collect();
     let failed = |error| with_suggestion(resource_error(resource, &error), resource, &keys);
-    let losses = match resource {
-        // The broker reports a missing topic or a missing right when it gets the change.
-        ConfigResource::Topic(name) => {
-            admin.config_losses(name, &changes, format_size).await.unwrap_or_default()
-        }
-        _ => Vec::new(),
-    };
+    // The broker reports a missing topic or a missing right when it gets the change.
+    let losses = admin.config_losses(resource, &changes, format_size).await.unwrap_or_default();
     if !losses.is_empty() {
         admin.alter_configs(resource, &changes, true).await.map_err(failed)?;
         losses.iter().for_each(|loss| eprintln_escaped!("with this change, the brokers delete {loss}"));

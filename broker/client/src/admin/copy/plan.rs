@@ -8,7 +8,7 @@ use crate::admin::{
 use crate::input::times;
 use futures_util::future::BoxFuture;
 use model::CollectByInsert;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The configs that a new target gets from the source, so that it accepts and keeps the same records.
 const INHERITED: [&str; 7] = [
@@ -82,7 +82,8 @@ impl TopicCopy {
                 CopyBound::Offset(offset) => format!("@{offset}"),
                 CopyBound::Time(text) => text.trim().to_owned(),
             };
-            let indexes = Vec::from_iter(from.partitions.iter().flatten().map(i32::to_string)).join(",");
+            let indexes: BTreeSet<&i32> = from.partitions.iter().flatten().collect_by_insert();
+            let indexes = Vec::from_iter(indexes.into_iter().map(i32::to_string)).join(",");
             let identity = format!("{} {} {indexes} {} {}", topic.id.0, topic.name, bound(start), bound(end));
             let group = format!("tidemark-copy-{to}-{:08x}", crc32c::crc32c(identity.as_bytes()));
             let stored = checkpoint::load(&mut target, &group, to).await?;
@@ -143,13 +144,18 @@ impl TopicCopy {
             }
             let stored = self.stored.get(&index).map(|stored| stored.0);
             let at = stored.filter(|_| is_unfinished).unwrap_or_else(|| {
-                let next = starts[&index].max(stored.map_or(0, |at| at.next));
+                // A start at the oldest record may only mean that the source has deleted the ones before it.
+                let start = Some(starts[&index]).filter(|start| *start > oldest[&index]);
+                let next = stored.map_or(starts[&index], |at| at.next.max(start.unwrap_or(0)));
                 unstable += (ends[&index] - stable[&index]).max(0);
                 CopyPosition { next, sent: next, end: ends[&index].min(stable[&index]).max(next), target: 0 }
             });
             let next = at.next.max(oldest[&index]).min(at.end);
             deleted += next - at.next;
             self.partitions.insert(index, CopyPosition { next, sent: at.sent.max(next), ..at });
+        }
+        if !self.continues && self.remaining() == 0 && unstable == 0 {
+            self.notices.push(format!("topic {} has no records in this range", from.topic));
         }
         let notices = [
             (deleted, "were deleted from the source before they were copied"),

@@ -118,6 +118,7 @@ impl TopicCopy {
         let config = ProducerConfig {
             compression: compression.unwrap_or(Compression::None),
             batch_bytes: BATCH_BYTES,
+            stops_at_failure: true,
             request_bytes_max: REQUEST_BYTES_MAX,
             buffer_bytes_max: 2 * REQUEST_BYTES_MAX,
             ..ProducerConfig::default()

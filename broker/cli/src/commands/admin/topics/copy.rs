@@ -162,7 +162,7 @@ async fn follow(copy: TopicCopy, mut registries: Option<Registries>) -> Result<C
         signals.next().await;
     };
     let result = tokio::select! { biased;
-        result = copy.run(registries.as_mut().map(|it| it as _), &mut report) => result.map_err(|why| Exit::Client(format!("{why}; afterwards {CONTINUE}"))),
+        result = copy.run(registries.as_mut().map(|it| it as _), &mut report) => result.map_err(|why| Exit::Client(format!("{why}; once the cause is removed, {CONTINUE}"))),
         () = interrupted => Err(Exit::ClientInterrupted(format!("interrupted: {CONTINUE}"))),
     };
     if is_terminal {
