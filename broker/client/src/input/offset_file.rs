@@ -5,6 +5,9 @@
 use crate::admin::{OffsetChange, TopicPartition};
 use std::collections::BTreeMap;
 
+/// The separators that spreadsheets write. No topic's name has one.
+const SEPARATORS: [char; 3] = [',', ';', '\t'];
+
 /// The new offsets of a reset.
 pub fn write(changes: &[OffsetChange]) -> String {
     changes
@@ -13,12 +16,13 @@ pub fn write(changes: &[OffsetChange]) -> String {
         .collect()
 }
 
-/// The offsets for `group`: the lines that name no group or that one. If all lines name one other group, its
-/// offsets are returned.
+/// The offsets for `group`: all lines, unless they name several groups.
 pub fn read(text: &str, group: &str) -> Result<BTreeMap<TopicPartition, i64>, String> {
     let mut rows = Vec::new();
-    for (line, number) in text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty()) {
-        let fields = Vec::from_iter(line.rsplitn(4, ',').map(unquoted));
+    let lines = text.lines().flat_map(|line| line.split('\r'));
+    let lines = lines.map(|line| line.trim_end().trim_end_matches(SEPARATORS));
+    for (line, number) in lines.zip(1..).filter(|(line, _)| !line.is_empty()) {
+        let fields = Vec::from_iter(line.rsplitn(4, SEPARATORS).map(unquoted));
         let row = || {
             let [offset, partition, topic, owner @ ..] = &fields[..] else { return None };
             let at = TopicPartition::new(topic, partition.parse().ok().filter(|index| *index >= 0)?);
@@ -31,12 +35,15 @@ pub fn read(text: &str, group: &str) -> Result<BTreeMap<TopicPartition, i64>, St
         };
         let is_header = rows.is_empty() && fields[0].eq_ignore_ascii_case("offset");
         if !is_header {
-            let expected = "topic,partition,offset with commas and whole numbers from 0 on";
+            let expected = "topic,partition,offset with whole numbers from 0 on";
             rows.push(row().ok_or_else(|| format!("line {number} is not {expected}"))?);
         }
     }
+    if let Some(other) = rows.iter().find(|row| row.1.is_some() != rows[0].1.is_some()) {
+        return Err(format!("lines {} and {} have different numbers of columns", rows[0].0, other.0));
+    }
     if rows.iter().any(|row| row.1 != rows[0].1) {
-        rows.retain(|row| row.1.as_deref().is_none_or(|owner| owner == group));
+        rows.retain(|row| row.1.as_deref() == Some(group));
     }
     let mut offsets = BTreeMap::new();
     for (number, _, at, offset) in rows {
