@@ -55,6 +55,15 @@ Tidemark obeys these configs of a group. Broker configs set their defaults and b
 |---|---|---|---|
 ";
 
+const SUBSCRIPTION_INTRODUCTION: &str = "
+## Client metrics configs
+
+These configs form a [subscription](../operate/clients.md#metrics-that-clients-push).
+
+| name | type | default | description |
+|---|---|---|---|
+";
+
 const IGNORED_INTRODUCTION: &str = "
 ## Ignored configs
 
@@ -141,9 +150,12 @@ fn page() -> String {
         };
         page += &format!("{} {} | `{}`{unit} |\n", row_start(entry), update_mode(entry), topic.name);
     }
-    page += GROUP_INTRODUCTION;
-    for entry in entries(Scope::Group, Effect::Obeyed) {
-        page += &format!("{} {} |\n", row_start(entry), documentation(entry));
+    let others = [(GROUP_INTRODUCTION, Scope::Group), (SUBSCRIPTION_INTRODUCTION, Scope::ClientMetrics)];
+    for (introduction, scope) in others {
+        page += introduction;
+        for entry in entries(scope, Effect::Obeyed) {
+            page += &format!("{} {} |\n", row_start(entry), documentation(entry));
+        }
     }
     page + IGNORED_INTRODUCTION + &ignored_configs()
 }
@@ -154,7 +166,6 @@ fn ignored_configs() -> String {
         ("Broker, dynamic", Scope::Broker, true),
         ("Topic", Scope::Topic, true),
         ("Group", Scope::Group, true),
-        ("Client metrics", Scope::ClientMetrics, true),
     ];
     let mut text = String::new();
     for (title, scope, is_dynamic) in groups {

@@ -56,7 +56,7 @@ fn every_header_version_round_trips() {
         (ApiKey::BeginQuorumEpoch as i16, 0, 1),
         (ApiKey::JoinGroup as i16, 0, 1),
         // For an undeclared API, only the common fields are read.
-        (ApiKey::PushTelemetry as i16, 0, 1),
+        (1_000, 0, 1),
         (-5, -5, 1),
     ] {
         assert_eq!(request_header_version(api, version), expected);
