@@ -138,7 +138,8 @@ test("the other pages are accessible", async () => {
 test("pages work without a node, and a reassignment to it is cancelled", async () => {
   const move = (/** @type {string} */ brokers) =>
     tab.go(`/reassignments/plan?goal=move&topics=orders&partition=0&brokers=${brokers}&preview=true`);
-  await move("1,2");
+  has(await move("1,2"), "from 3 replicas to 2");
+  await tab.page.click("[name=fewer]");
   await tab.press("Move 1 partition");
   await eventually(async () => has(await move("1,2"), "Nothing to move"));
 

@@ -57,7 +57,8 @@ impl Pair {
         for (api, _) in APIS {
             let schema = apis::request(api);
             let (mut min, mut max) = (schema.versions.min, schema.versions.max);
-            for response in &offered {
+            // Without a plugin, Kafka responds to the telemetry APIs but does not list them.
+            for response in offered.iter().skip(usize::from(api.contains("Telemetry"))) {
                 let row = elements(&response["ApiKeys"])
                     .iter()
                     .find(|row| row["ApiKey"].as_i64() == schema.api_key);

@@ -28,8 +28,11 @@ const SECTIONS: [(&str, &str); 9] = [
     ("Process", "process_"),
 ];
 
-/// The labels of the families that have no sample on a broker without TLS, dead letters and tiered topics.
-const UNSAMPLED: [(&str, &[&str]); 10] = [
+/// The labels of the families that have no sample on a broker without TLS, dead letters, tiered topics and
+/// subscriptions.
+const UNSAMPLED: [(&str, &[&str]); 12] = [
+    ("tidemark_client_telemetry_total", &["user", "client_id", "client_instance_id", "name"]),
+    ("tidemark_client_telemetry_value", &["user", "client_id", "client_instance_id", "name"]),
     ("tidemark_remote_copy_lag_bytes", &["topic"]),
     ("tidemark_remote_copy_lag_segments", &["topic"]),
     ("tidemark_remote_log_segments", &["topic"]),

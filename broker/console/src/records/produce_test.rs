@@ -17,7 +17,8 @@ fn value(text: &str, format: &str) -> Result<Option<Bytes>, String> {
 fn value_is_encoded_in_the_chosen_format() {
     assert_eq!(value("a\r\nb", "text"), Ok(Some("a\nb".into())));
     assert_eq!(value("", "text"), Ok(Some(Bytes::new())));
-    assert_eq!(value("ignored", "null"), Ok(None));
+    assert_eq!(value("", "null"), Ok(None));
+    assert!(value("typed", "null").is_err(), "the text would be lost");
     assert_eq!(value("00 fF\r\n10", "hex"), Ok(Some(vec![0, 255, 16].into())));
     assert_eq!(value("{\r\n\"id\": 2\r\n}", "schema"), Ok(Some(vec![0, 0, 0, 0, 7, 4].into())));
     for (text, format) in

@@ -92,6 +92,13 @@ pub fn case(catalog: &Catalog) -> Steps {
         ),
         (2, catalog.request("FindCoordinator", find)),
         (2, catalog.request("InitProducerId", init)),
+        // Both have no instance ID, so neither depends on an earlier request.
+        (1, catalog.request("GetTelemetrySubscriptions", pick![serde_json::json!({})])),
+        (
+            1,
+            catalog
+                .request("PushTelemetry", object! {Terminating: flag(50), CompressionType: pick![0, 4, 9]}),
+        ),
         // The voters are static, so these change nothing.
         (1, catalog.request("AddRaftVoter", object! {ClusterId: cluster_id(), VoterId: pick![1, 2, -1]})),
         (1, catalog.request("RemoveRaftVoter", object! {ClusterId: cluster_id(), VoterId: pick![1, 2, -1]})),

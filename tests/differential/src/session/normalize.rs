@@ -147,6 +147,7 @@ impl Normalizer<'_> {
         let unprefixed = |text: &str| text.replace(&symbols.prefix, "~");
         match name {
             "Records" => self.value("batches", &batch::decode(&unhex(text))),
+            "ClientInstanceId" if text != ZERO_UUID => json!("(set)"),
             "TopicId" if text == ZERO_UUID => json!("none"),
             "TopicId" => {
                 let known = symbols.topic_ids.iter().find(|(id, _)| id == text);
@@ -180,7 +181,8 @@ impl Normalizer<'_> {
         {
             return json!(placeholder);
         }
-        if (self.api, name) == ("InitProducerId", "ProducerId") && number >= 0 {
+        let is_producer = (self.api, name) == ("InitProducerId", "ProducerId") && number >= 0;
+        if is_producer || name == "SubscriptionId" && number != 0 {
             return json!("(set)");
         }
         match number.checked_sub(self.symbols.start) {

@@ -102,7 +102,7 @@ fn copy_to_another_profile_needs_the_same_schema_under_the_same_id() {
     copy("raw --ignore-schemas").expect("a copy without the check");
     assert_eq!(source.records("pay", 1), target.records("raw", 1));
     source.text("topics copy pay again");
-    assert_eq!(source.text("consume again --from-beginning -e"), "{\"cents\":5}\n");
+    assert_eq!(source.records("pay", 1), source.records("again", 1));
 }
 
 #[test]
