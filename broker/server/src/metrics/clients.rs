@@ -51,7 +51,7 @@ pub(super) fn write_pushed(text: &mut MetricsWriter, context: &Context) {
         series <= PUSHED_SERIES_MAX
     });
     let families = [
-        ("tidemark_client_telemetry", MetricType::Gauge, "A value that a client instance has pushed."),
+        ("tidemark_client_telemetry_value", MetricType::Gauge, "A value that a client instance has pushed."),
         (
             "tidemark_client_telemetry_total",
             MetricType::Counter,

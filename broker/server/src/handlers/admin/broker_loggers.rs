@@ -55,6 +55,7 @@ const NAMES: &[&str] = &[
     "tidemark_server.share",
     "tidemark_server.storage",
     "tidemark_server.support",
+    "tidemark_server.telemetry",
     "tidemark_server.transactions",
 ];
 
