@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 /// The methods that `broker/runtime-tokio` implements, and for which `sim/runtime` has the trait's default.
 pub(super) const RUNTIME_METHODS: &[&str] = &[
+    "Disk::file_system",
     "Disk::prefetch",
     "Disk::release_preallocated",
     "Disk::write_many",

@@ -275,7 +275,11 @@ fn admin_cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) ->
             }),
         )],
         ApiKey::GetTelemetrySubscriptions => {
-            vec![case(FILTERED, get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest::default())]
+            let client_instance_id = model::Uuid::from_random_bits(7, 7);
+            vec![case(
+                FILTERED,
+                get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest { client_instance_id },
+            )]
         }
         ApiKey::PushTelemetry => {
             vec![case(ErrorCode::InvalidRequest, push_telemetry::PushTelemetryRequest::default())]
