@@ -10,6 +10,7 @@ use page::Step;
 use shell::Shell;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use tempfile::TempDir;
 use tidemark_tests::{Broker, binary, directory, has_programs, kafka_tools, rerun_in_own_network, root, run};
 
 /// The first page leaves a cluster running, which the others use.
@@ -36,24 +37,34 @@ const PROGRAMS_VARIABLE: &str = "TIDEMARK_GUIDE_PROGRAMS";
 
 #[test]
 fn serial_guides_work_as_printed() {
-    check(&PAGES, &["kcat", "go", "python3"], add_kafka_tools);
+    check(&PAGES, directory, &["kcat", "go", "python3"], add_kafka_tools);
 }
 
 #[test]
 fn serial_growth_guide_works_as_printed() {
-    check(&["operate/grow.md"], &["jq"], |_| Some(()));
+    check(&["operate/grow.md"], directory_on_empty_disk, &["jq"], |_| Some(()));
 }
 
 #[test]
 fn serial_checklist_works_as_printed() {
-    check(&["operate/checklist.md"], &["jq"], |_| Some(()));
+    check(&["operate/checklist.md"], directory, &["jq"], |_| Some(()));
 }
 
-/// Runs the pages in a new directory and a new network. They need `tools` on the `PATH`, and what
+/// A directory on a tmpfs that ends with the test's namespaces. The balancer misses its goal on a disk that
+/// is over its limit, and the machine's disk may be.
+fn directory_on_empty_disk() -> TempDir {
+    let top = PathBuf::from(std::env::var_os(PROGRAMS_VARIABLE).expect("the test's namespaces")).join("disk");
+    std::fs::create_dir(&top).expect("creating the mount point");
+    let mut mount = std::process::Command::new("mount");
+    run(mount.args(["-t", "tmpfs", "-o", "size=64g", "none"]).arg(&top), b"").expect("mount");
+    tempfile::tempdir_in(top).expect("a directory on the tmpfs")
+}
+
+/// Runs the pages in the directory from `home` and in a new network. They need `tools` on the `PATH`, and what
 /// `add_programs` puts beside `tidemark`.
-fn check(pages: &[&str], tools: &[&str], add_programs: fn(&Path) -> Option<()>) {
+fn check(pages: &[&str], home: fn() -> TempDir, tools: &[&str], add_programs: fn(&Path) -> Option<()>) {
     if let Some(programs) = std::env::var_os(PROGRAMS_VARIABLE) {
-        return run_pages(Path::new(&programs), pages);
+        return run_pages(Shell::new(home(), Path::new(&programs)), pages);
     }
     let _serial = crate::serial::lock();
     let programs = directory();
@@ -118,8 +129,7 @@ fn prepare(name: &str) {
     std::fs::write(copy, script).expect("saving the script");
 }
 
-fn run_pages(programs: &Path, pages: &[&str]) {
-    let mut shell = Shell::new(programs);
+fn run_pages(mut shell: Shell, pages: &[&str]) {
     let mut kept = None;
     for name in pages {
         let steps = steps(name);

@@ -129,6 +129,29 @@ fn user_can_do_only_what_acls_allow(alice: &str) {
     fails(alice, "status", "ClusterAuthorizationFailed");
 }
 
+fn denials_name_the_missing_right(cluster: &SecureCluster, alice: &str) {
+    fails(alice, "doctor", "needs Describe on the cluster");
+    fails(alice, "clients top", "needs Describe on the cluster");
+    fails(alice, "clients subscriptions", "needs DescribeConfigs on the cluster");
+    fails(alice, "topics copy payroll orders-copy", "needs Read on it");
+    fails(alice, "topics copy orders payroll", "needs Write and Read on it");
+    fails(alice, "topics copy orders orders-copy", "needs Read on that group");
+
+    // AlterConfigs implies DescribeConfigs, unless an ACL denies it.
+    let admin = &cluster.admin;
+    succeeds(admin, "acls add alice --operation alter-configs --topic orders --cluster", "");
+    succeeds(admin, "acls add alice --deny --operation describe-configs --topic orders", "");
+    wait_for_brokers(cluster, "acls", &succeeds(admin, "acls", ""));
+    let preview = |change: &str| succeeds(alice, &format!("configs {change} --dry-run --output json"), "");
+    for change in ["set --topic orders retention.ms=1", "delete --topic orders retention.ms"] {
+        assert!(preview(change).contains("could not be counted"), "{change}");
+    }
+    assert!(preview("set --broker-defaults log.retention.ms=1").contains("whose configs could not be read"));
+    assert!(!preview("set --topic orders segment.ms=1h").contains("records"));
+    fails(alice, "configs set --topic payroll retention.ms=1", "TopicAuthorizationFailed");
+    succeeds(admin, "acls remove alice --operation alter-configs --topic orders --cluster", "");
+}
+
 fn schemas_use_the_same_login_and_acls(cluster: &SecureCluster, alice: &str) {
     let schema = cluster
         .write("order.avsc", r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}"#);
@@ -246,6 +269,7 @@ fn serial_new_user_secures_a_cluster_and_restarts_it() {
     user_can_do_only_what_acls_allow(&alice);
     schemas_use_the_same_login_and_acls(&cluster, &alice);
     mistakes_are_named(&cluster);
+    denials_name_the_missing_right(&cluster, &alice);
     admin_revokes_access(&cluster, &alice);
     changes_are_audited(&cluster);
     stock_tools_accept_the_printed_files(&cluster);

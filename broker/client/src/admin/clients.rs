@@ -73,7 +73,7 @@ impl Admin {
     async fn query<T: DeserializeOwned>(&mut self, query: ClusterQuery) -> Result<T, AdminError> {
         let query = serde_json::to_vec(&query).expect("a query has no maps").into();
         let response = self.call(&DescribeCorruptLogsRequest { topics: Some(Vec::new()), query }).await?;
-        check(response.error_code, None)?;
+        check(response.error_code, None).map_err(|error| error.needs("Describe on the cluster"))?;
         serde_json::from_slice(&response.query_result).map_err(|_| AdminError::Refused {
             code: ErrorCode::UnsupportedVersion,
             words: Some(
@@ -87,7 +87,7 @@ impl Admin {
         Box::pin(async move {
             let resource_types = vec![ConfigResource::Subscription(String::new()).on_wire().0];
             let listed = self.call(&ListConfigResourcesRequest { resource_types }).await?;
-            check(listed.error_code, None)?;
+            check(listed.error_code, None).map_err(|error| error.needs("DescribeConfigs on the cluster"))?;
             let mut all = Vec::new();
             for name in listed.config_resources.into_iter().map(|resource| resource.resource_name) {
                 let configs = self.describe_configs(&ConfigResource::Subscription(name.clone())).await?;
@@ -127,7 +127,8 @@ impl Admin {
             };
             let texts = [new.metrics, new.interval_ms, new.matches];
             let changes = Vec::from_iter(CONFIGS.into_iter().zip(texts).map(change));
-            self.alter_configs(&ConfigResource::Subscription(new.name), &changes, false).await
+            let altered = self.alter_configs(&ConfigResource::Subscription(new.name), &changes, false).await;
+            altered.map_err(|error| error.needs("AlterConfigs on the cluster"))
         })
     }
 }

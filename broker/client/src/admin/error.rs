@@ -82,6 +82,16 @@ impl AdminError {
         AdminError::Refused { code, words: Some(words) }
     }
 
+    /// Names the missing right in the message of a denial. Kafka's message has only the resource type.
+    pub(super) fn needs(self, right: &str) -> AdminError {
+        match self {
+            AdminError::Refused { code, .. } if is_denial(code) => {
+                AdminError::Refused { code, words: Some(format!("this needs {right}")) }
+            }
+            other => other,
+        }
+    }
+
     /// The error for an entry that is missing from a response.
     pub(super) fn omitted() -> AdminError {
         let words = Some("the broker's response has no result for it".to_owned());

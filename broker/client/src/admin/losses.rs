@@ -121,43 +121,70 @@ impl Admin {
 
     /// What the brokers would delete because of `changes`, such as `up to 90 of the topic's 100 records`.
     /// They delete whole segments, so the numbers are upper bounds. `size` formats bytes.
+    ///
+    /// If the current configs cannot be read, the change may delete records, and the result says so.
     pub fn config_losses<'a>(
         &'a mut self,
         resource: &'a ConfigResource,
         changes: &'a [ConfigChange],
         size: fn(u64) -> String,
-    ) -> BoxFuture<'a, Result<Vec<String>, AdminError>> {
+    ) -> BoxFuture<'a, Vec<String>> {
         Box::pin(async move {
-            let changes = self.keeping_changes(resource, changes).await?;
-            let (topics, overrides) = match resource {
-                _ if changes.is_empty() => return Ok(Vec::new()),
-                ConfigResource::Topic(topic) => (vec![topic.clone()], BTreeMap::new()),
-                _ => {
-                    let topics = Vec::from_iter(self.topics().await?.into_iter().map(|topic| topic.name));
-                    let overrides = self.topic_overrides(&topics).await?;
-                    (topics, overrides)
-                }
-            };
-            let mut affected = Vec::new();
-            for (topic, values) in self.topic_config_values(&topics, &KEEPING_CONFIGS.map(|it| it.0)).await? {
-                let applies =
-                    |it: &&ConfigChange| overrides.get(&topic).is_none_or(|own| !own.contains_key(it.name()));
-                let changes = Vec::from_iter(changes.iter().filter(applies).cloned());
-                let (before, after) = (Keeping::of(&values, &[]), Keeping::of(&values, &changes));
-                affected.extend(after.keeps_less_than(&before).then_some((topic, before, after)));
-            }
-            let mut losses = Vec::new();
-            for (topic, before, after) in affected.iter().take(TOPICS_COUNTED_MAX) {
-                let own = self.topic_losses(topic, before, after, size).await.into_iter();
-                losses.extend(own.map(|loss| match resource {
-                    ConfigResource::Topic(_) => loss,
-                    _ => format!("from {topic} {loss}"),
-                }));
-            }
-            let rest = affected.len().saturating_sub(TOPICS_COUNTED_MAX);
-            losses.extend((rest > 0).then(|| format!("possibly records of {rest} more topics")));
-            Ok(losses)
+            self.counted_losses(resource, changes, size).await.unwrap_or_else(|error| {
+                let error = error.needs("DescribeConfigs");
+                vec![format!("possibly records, which could not be counted: {error}")]
+            })
         })
+    }
+
+    async fn counted_losses(
+        &mut self,
+        resource: &ConfigResource,
+        changes: &[ConfigChange],
+        size: fn(u64) -> String,
+    ) -> Result<Vec<String>, AdminError> {
+        let changes = self.keeping_changes(resource, changes).await?;
+        let (topics, overrides) = match resource {
+            _ if changes.is_empty() => return Ok(Vec::new()),
+            ConfigResource::Topic(topic) => (vec![topic.clone()], BTreeMap::new()),
+            _ => {
+                let topics = Vec::from_iter(self.topics().await?.into_iter().map(|topic| topic.name));
+                let overrides = self.topic_overrides(&topics).await?;
+                (topics, overrides)
+            }
+        };
+        let mut described = self.topic_config_values(&topics, &KEEPING_CONFIGS.map(|it| it.0)).await?;
+        let (mut affected, mut unknown) = (Vec::new(), 0);
+        for topic in topics {
+            let Some(values) = described.remove(&topic) else {
+                if let ConfigResource::Topic(_) = resource {
+                    // This request returns the cause.
+                    self.describe_configs(resource).await?;
+                }
+                unknown += 1;
+                continue;
+            };
+            let applies =
+                |it: &&ConfigChange| overrides.get(&topic).is_none_or(|own| !own.contains_key(it.name()));
+            let changes = Vec::from_iter(changes.iter().filter(applies).cloned());
+            let (before, after) = (Keeping::of(&values, &[]), Keeping::of(&values, &changes));
+            affected.extend(after.keeps_less_than(&before).then_some((topic, before, after)));
+        }
+        let mut losses = Vec::new();
+        for (topic, before, after) in affected.iter().take(TOPICS_COUNTED_MAX) {
+            let own = self.topic_losses(topic, before, after, size).await.into_iter();
+            losses.extend(own.map(|loss| match resource {
+                ConfigResource::Topic(_) => loss,
+                _ => format!("from {topic} {loss}"),
+            }));
+        }
+        let rest = affected.len().saturating_sub(TOPICS_COUNTED_MAX);
+        losses.extend((rest > 0).then(|| format!("possibly records of {rest} more topics")));
+        losses.extend(
+            (unknown > 0)
+                .then(|| format!("possibly records of {unknown} topics whose configs could not be read")),
+        );
+        Ok(losses)
     }
 
     /// The changes that decide which records stay, under the names of topic configs. A deletion becomes the

@@ -83,7 +83,7 @@ pub(super) async fn change(
     let (mut admin, resource, changes) = (cx.admin().await?, ConfigResource::Topic(topic.clone()), [change]);
     let losses = match input.confirmed {
         Some(_) => Vec::new(),
-        None => admin.config_losses(&resource, &changes, format::bytes).await?,
+        None => admin.config_losses(&resource, &changes, format::bytes).await,
     };
     if let Err(why) = admin.alter_configs(&resource, &changes, !losses.is_empty()).await {
         let page = subpage(&name, &topic, &Edit { topic: &topic, config: &config, value: &input.value });

@@ -107,11 +107,14 @@ impl Node {
         for _ in 0..2 {
             self.marker_value += 1;
             // The marker is a client metrics subscription, because no other config decides whether it is
-            // valid.
+            // valid. It matches no client, so that its interval appears in no compared response.
             let value = (1000 + self.marker_value % 1_000_000).to_string();
-            let set = json!({"Resources": [{
-                "ResourceType": 16, "ResourceName": self.marker, "Configs": [{"Name": "interval.ms", "Value": value}],
-            }]});
+            let configs = json!([
+                {"Name": "interval.ms", "Value": value},
+                {"Name": "match", "Value": format!("client_id={}", self.marker)},
+            ]);
+            let set =
+                json!({"Resources": [{"ResourceType": 16, "ResourceName": self.marker, "Configs": configs}]});
             self.call("IncrementalAlterConfigs", 1, &set)?;
             let get = json!({"Resources": [{
                 "ResourceType": 16, "ResourceName": self.marker, "ConfigurationKeys": ["interval.ms"],

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use tidemark_tests::{directory, run};
+use tidemark_tests::run;
 
 /// Timeout for every wait. It detects hangs, not slowness.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -34,8 +34,7 @@ struct Started {
 
 impl Shell {
     /// The programs in `programs` hide those of the system.
-    pub fn new(programs: &Path) -> Shell {
-        let dir = directory();
+    pub fn new(dir: TempDir, programs: &Path) -> Shell {
         std::fs::create_dir(dir.path().join("home")).expect("creating the home directory");
         std::fs::write(dir.path().join("home/.curlrc"), CURLRC).expect("writing .curlrc");
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());

@@ -182,9 +182,9 @@ async fn alter(
 ) -> Result<Report, Exit> {
     let keys: Vec<&str> = changes.iter().map(ConfigChange::name).collect();
     let failed = |error| with_suggestion(resource_error(resource, &error), resource, &keys);
-    // The broker reports a missing topic or a missing right when it gets the change.
-    let losses = admin.config_losses(resource, &changes, format_size).await.unwrap_or_default();
+    let losses = admin.config_losses(resource, &changes, format_size).await;
     if !losses.is_empty() {
+        // A missing topic or a missing right to change it fails here, before the question.
         admin.alter_configs(resource, &changes, true).await.map_err(failed)?;
         losses.iter().for_each(|loss| eprintln_escaped!("with this change, the brokers delete {loss}"));
         if !dry_run && !yes && io::stdin().is_terminal() && io::stderr().is_terminal() && !is_confirmed() {

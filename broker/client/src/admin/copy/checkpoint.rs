@@ -35,6 +35,7 @@ pub struct CopyPosition {
 pub(super) type Stored = BTreeMap<i32, (CopyPosition, u32, i64)>;
 
 pub(super) fn failed(group: &str, error: AdminError) -> String {
+    let error = error.needs("Read on that group and on the target topic");
     format!("cannot use group {group}, which stores the copy's progress at the target: {error}")
 }
 

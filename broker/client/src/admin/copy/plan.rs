@@ -66,11 +66,14 @@ impl TopicCopy {
     ) -> BoxFuture<'static, Result<TopicCopy, String>> {
         Box::pin(async move {
             let CopyRequest { from, to, start, end, .. } = &request;
+            let topic = source.topic(&from.topic).await;
             let topic =
-                source.topic(&from.topic).await.map_err(|error| format!("topic {}: {error}", from.topic))?;
+                topic.map_err(|error| format!("topic {}: {}", from.topic, error.needs("Read on it")))?;
             let existing = match target.topic(to).await {
                 Err(error) if error.is_unknown_topic() => None,
-                found => Some(found.map_err(|error| format!("topic {to}: {error}"))?),
+                found => Some(
+                    found.map_err(|error| format!("topic {to}: {}", error.needs("Write and Read on it")))?,
+                ),
             };
             if existing.as_ref().is_some_and(|it| it.id == topic.id && it.name == topic.name)
                 && *end == CopyBound::Open

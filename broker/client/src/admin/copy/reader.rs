@@ -1,7 +1,8 @@
 //! Reads ranges of a topic's partitions, a round at a time.
 
 use crate::admin::Admin;
-use crate::consumer::{Consumed, Consumer, ConsumerConfig, IsolationLevel, Reset, Start};
+use crate::admin::error::is_denial;
+use crate::consumer::{ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, IsolationLevel, Reset, Start};
 use crate::environment::ClientRuntime;
 use model::time::Duration;
 use std::collections::BTreeMap;
@@ -73,7 +74,13 @@ impl Reader {
                 return Err(format!("topic {} has not delivered a record for a minute{cause}", self.topic));
             }
             let polled = self.consumer.poll(self.runtime.now() + POLL).await;
-            for record in polled.map_err(|error| format!("cannot read {error}"))? {
+            let polled = polled.map_err(|error| match error.trouble {
+                ConsumeErrorKind::Refused(code) if is_denial(code) => {
+                    format!("cannot read {error}; this needs Read on the topic")
+                }
+                _ => format!("cannot read {error}"),
+            });
+            for record in polled? {
                 if self.ranges.get(&record.partition).is_some_and(|range| record.offset < range.end) {
                     bytes += record.memory_bytes();
                     round.records.push(record);

@@ -8,7 +8,7 @@ use super::{CopyPosition, CopyStatus, SchemaSource, TopicCopy};
 use crate::admin::{Admin, OffsetSpec, TopicPartition};
 use crate::cluster::ClusterConfig;
 use crate::consumer::{Consumed, IsolationLevel};
-use crate::producer::{Compression, Producer, ProducerConfig, Record};
+use crate::producer::{Compression, Producer, ProducerConfig, Record, Undelivered};
 use futures_util::future::{BoxFuture, join};
 use model::CollectByInsert;
 use model::time::Duration;
@@ -91,7 +91,7 @@ impl TopicCopy {
             self.target
                 .create_topic(topic)
                 .await
-                .map_err(|error| format!("cannot create topic {to}: {error}"))?;
+                .map_err(|error| format!("cannot create topic {to}: {}", error.needs("Create on it")))?;
         }
         let indexes = Vec::from_iter(self.partitions.keys().copied());
         let deadline =
@@ -220,8 +220,11 @@ async fn write(
     let mut ends = BTreeMap::new();
     for (partition, offset, delivery) in deliveries {
         let delivered = delivery.await;
-        let failed = |why| {
-            format!("topic {to} has not stored the record at offset {offset} of partition {partition}: {why}")
+        let failed = |why: Undelivered| {
+            let right = if why.cause.is_denied() { "; this needs Write on the topic" } else { "" };
+            format!(
+                "topic {to} has not stored the record at offset {offset} of partition {partition}: {why}{right}"
+            )
         };
         ends.extend(delivered.map_err(failed)?.offset.map(|stored| (partition, stored + 1)));
         status.records += 1;

@@ -116,7 +116,7 @@ impl Admin {
     /// It changes nothing, and needs Describe on the cluster. What other rights would show is unknown.
     pub fn examine(&mut self) -> BoxFuture<'_, Result<Examination, AdminError>> {
         Box::pin(async move {
-            let mut status = self.status().await?;
+            let mut status = self.status().await.map_err(|error| error.needs("Describe on the cluster"))?;
             let directories = std::mem::take(&mut status.directories);
             let storage = self.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
             let names = Vec::from_iter(status.topics.iter().map(|topic| topic.name.clone()));
