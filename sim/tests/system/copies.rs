@@ -66,6 +66,14 @@ async fn copy(fixture: &Fixture) -> Result<CopyStatus, String> {
     TopicCopy::plan(connect().await?, connect().await?, request).await?.run(None, &mut |_| true).await
 }
 
+/// Returns when the high watermark of one of the target's partitions moves.
+async fn target_grows(fixture: &Fixture, partition: i32) {
+    let mut admin = Admin::connect(fixture.client.clone(), config(fixture)).await.unwrap();
+    let at = [::client::admin::TopicPartition::new("to", partition)];
+    let before = admin.offset_ranges(&at).await.unwrap();
+    while admin.offset_ranges(&at).await.is_ok_and(|now| now == before) {}
+}
+
 async fn prepare(fixture: &Fixture) {
     for topic in ["from", "to"] {
         fixture.create(topic, PARTITIONS, &[]).await;
@@ -80,15 +88,9 @@ fn interrupted_copy_ends_with_each_record_once_and_in_order() {
             prepare(&fixture).await;
             let mut partial_targets = 0;
             for attempt in 0..4 {
-                let target_has = async |fixture: &Fixture| {
-                    let mut admin = Admin::connect(fixture.client.clone(), config(fixture)).await.unwrap();
-                    let at = [::client::admin::TopicPartition::new("to", attempt % PARTITIONS)];
-                    let before = admin.offset_ranges(&at).await.unwrap();
-                    while admin.offset_ranges(&at).await.is_ok_and(|now| now == before) {}
-                };
                 // The run ends as soon as its first records of a partition have arrived.
                 tokio::select! { biased;
-                    () = target_has(&fixture) => partial_targets += 1,
+                    () = target_grows(&fixture, attempt % PARTITIONS) => partial_targets += 1,
                     _ = copy(&fixture) => {}
                 }
                 let node = fixture.client.draw() as usize % fixture.nodes.len();
@@ -106,6 +108,30 @@ fn interrupted_copy_ends_with_each_record_once_and_in_order() {
             let (source, target) = (read(&fixture, "from").await, read(&fixture, "to").await);
             assert!(partial_targets > 0 && source.len() as i64 == RECORDS + 240);
             assert!(source == target, "seed {seed}: {} records became {}", source.len(), target.len());
+        });
+    }
+}
+
+/// The first run ends while a follower is down, so the leaders have records that they cannot commit yet.
+#[test]
+fn continued_copy_waits_for_the_uncommitted_records_of_the_last_run() {
+    for node in 1..3 {
+        run(node as u64, &[], move |fixture| async move {
+            fixture.create("from", PARTITIONS, &[]).await;
+            fixture.create("to", PARTITIONS, &[("min.insync.replicas", "3")]).await;
+            produce(&fixture, "from", "source", 0..RECORDS).await;
+            tokio::select! { biased;
+                () = target_grows(&fixture, 0) => fixture.nodes[node].kill(),
+                result = copy(&fixture) => panic!("the copy has ended with {result:?}"),
+            }
+            fixture.seconds(15).await;
+            let (continued, ()) = tokio::join!(biased; copy(&fixture), async {
+                fixture.seconds(15).await;
+                fixture.boot(node);
+            });
+            continued.unwrap();
+            let (source, target) = (read(&fixture, "from").await, read(&fixture, "to").await);
+            assert!(source == target, "node {node}: {} records became {}", source.len(), target.len());
         });
     }
 }

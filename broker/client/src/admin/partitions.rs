@@ -14,6 +14,9 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 use protocol::messages::metadata::MetadataRequestTopic;
+use protocol::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -175,6 +178,34 @@ impl Admin {
         self.call_leaders(partitions, known, &call).await
     }
 
+    /// The log end offsets of the leaders, which include the records that are not committed yet. A consumer
+    /// gets them only as the end of the current leader epoch.
+    pub(super) async fn log_ends(
+        &mut self,
+        name: &str,
+        indexes: &[i32],
+    ) -> Result<PerPartition<i64>, AdminError> {
+        let topic = self.topic(name).await?;
+        let requested = |at: &TopicPartition| {
+            let epoch = topic.partition(at.partition).map_or(-1, |partition| partition.leader_epoch);
+            OffsetForLeaderPartition {
+                partition: at.partition,
+                current_leader_epoch: epoch,
+                leader_epoch: epoch,
+            }
+        };
+        let build = |partitions: &[TopicPartition]| OffsetForLeaderEpochRequest {
+            replica_id: -1,
+            topics: by_topic(partitions, requested, |topic, partitions| OffsetForLeaderTopic {
+                topic,
+                partitions,
+            }),
+        };
+        let partitions = indexes.iter().map(|index| TopicPartition::new(name, *index)).collect_by_insert();
+        let call = Batched { newest_version: i16::MAX, build: &build, parse: &epoch_ends };
+        self.call_leaders(partitions, Some(std::slice::from_ref(&topic)), &call).await
+    }
+
     /// The log start offset and the high watermark of each partition.
     pub fn offset_ranges<'a>(
         &'a mut self,
@@ -225,6 +256,18 @@ fn listed_offsets(response: ListOffsetsResponse) -> Parsed<TopicPartition, Optio
             let listed = (at.offset >= 0).then_some(ListedOffset { offset: at.offset, timestamp_ms });
             let partition = TopicPartition::new(&topic.name, at.partition_index);
             parsed.push((partition, check(at.error_code, None).map(|()| listed)));
+        }
+    }
+    parsed
+}
+
+fn epoch_ends(response: OffsetForLeaderEpochResponse) -> Parsed<TopicPartition, i64> {
+    let mut parsed = Vec::new();
+    for topic in response.topics {
+        for at in topic.partitions {
+            let end = Some(at.end_offset).filter(|end| *end >= 0).ok_or_else(AdminError::omitted);
+            parsed
+                .push((TopicPartition::new(&topic.topic, at.partition), check(at.error_code, None).and(end)));
         }
     }
     parsed

@@ -66,6 +66,8 @@ pub enum Audit {
     ShareTransactions,
     /// Is a member of a streams group.
     StreamsMember,
+    /// Copies records of its own topic, abandons each copy at a random time, and continues it.
+    Copies,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -95,6 +97,7 @@ pub(super) struct Audits {
     share_members: Option<Range>,
     share_transactions: Option<Range>,
     streams_members: Option<Range>,
+    copies: Option<Range>,
 }
 
 impl Audits {
@@ -126,6 +129,7 @@ impl Audits {
             ("share-member", Audit::ShareMember, self.share_members, Range(30, 120)),
             ("share-transactions", Audit::ShareTransactions, self.share_transactions, Range(150, 600)),
             ("streams-member", Audit::StreamsMember, self.streams_members, Range(40, 200)),
+            ("copier", Audit::Copies, self.copies, Range(100, 1_000)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -169,6 +173,7 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         Audit::Registry => {
             &[("log.roll.ms", Range(1_000, 10_000)), ("log.cleaner.backoff.ms", Range(100, 1_000))]
         }
+        Audit::Copies => &[("offsets.topic.num.partitions", Range(1, 3))],
         Audit::ShareTransactions => &[
             ("transaction.state.log.num.partitions", Range(1, 1)),
             ("transaction.abort.timed.out.transaction.cleanup.interval.ms", Range(500, 1_000)),
@@ -184,7 +189,7 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         scenario.brokers.configs.entry(key).or_insert(value);
     }
     // Otherwise two brokers wait for a third for longer than most scenarios last.
-    if audit == Audit::Registry && scenario.broker_ids().len() == 2 {
+    if matches!(audit, Audit::Registry | Audit::Copies) && scenario.broker_ids().len() == 2 {
         scenario.brokers.configs.entry("offsets.topic.replication.factor".into()).or_insert("2".into());
     }
     if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups | Audit::Transactions) {
@@ -216,6 +221,7 @@ impl Scenario {
                 | Audit::OffsetExpiry
                 | Audit::Topics
                 | Audit::Groups
+                | Audit::Copies
                 | Audit::Transactions
                 | Audit::Rejections => &[],
                 Audit::Compaction => &[

@@ -144,11 +144,16 @@ impl TopicCopy {
         }
         let indexes = Vec::from_iter(open.iter().map(|(index, _)| **index));
         let starts = offsets(&mut self.target, to, &indexes, OffsetSpec::Earliest).await?;
-        let ends = offsets(&mut self.target, to, &indexes, OffsetSpec::Latest).await?;
-        let ranges = open.iter().map(|(index, at)| (**index, at.target.max(starts[index])..ends[index]));
+        // The last run's records may still be above the high watermark, so the reader waits for the whole log.
+        let ends =
+            self.target.log_ends(to, &indexes).await.map_err(|error| format!("topic {to}: {error}"))?;
+        let mut ranges = BTreeMap::new();
+        for (at, end) in ends {
+            let (index, end) = (at.partition, end.map_err(|error| format!("{at}: {error}"))?);
+            ranges.insert(index, self.partitions[&index].target.max(starts[&index])..end);
+        }
         // Another producer's open transaction must not hide the copy's records.
-        let mut reader =
-            Reader::new(&self.target, to, IsolationLevel::ReadUncommitted, ranges.collect_by_insert());
+        let mut reader = Reader::new(&self.target, to, IsolationLevel::ReadUncommitted, ranges);
         while let Some(round) = reader.next().await? {
             for record in round.records {
                 if let Some(at) = missing.get_mut(&fingerprint(&record)).and_then(VecDeque::pop_front) {

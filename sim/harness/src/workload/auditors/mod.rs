@@ -4,6 +4,7 @@ pub(crate) mod administrators;
 mod cluster_state;
 mod compaction;
 pub(crate) mod conformance;
+mod copies;
 pub(crate) mod degraded;
 mod elections;
 mod fetch_sessions;
@@ -78,6 +79,7 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::StreamsMember => membership::run(client, Group::Streams, number).await,
         Audit::ShareMember => share::run(client, number).await,
         Audit::ShareTransactions => share::run_transactions(client).await,
+        Audit::Copies => copies::run(client, number).await,
         Audit::Cleanup => {}
     }
 }
