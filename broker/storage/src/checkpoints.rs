@@ -59,6 +59,7 @@ type DurableUpdate = (LogOffsets, Option<Offset>);
 #[derive(Debug)]
 enum LifecycleFact {
     Boot { boot: String, incarnation: Uuid },
+    Registering(LastOnline),
     Registered { incarnation: Uuid, epoch: BrokerEpoch, last_online: LastOnline },
     RolledBack,
     Reported,
@@ -196,6 +197,11 @@ impl Checkpoints {
     /// from a power loss.
     pub async fn record_boot(&self, boot: String, incarnation: Uuid) {
         self.record_fact(LifecycleFact::Boot { boot, incarnation }).await;
+    }
+
+    /// Durably records which directories take part in the registration that the broker is about to send.
+    pub async fn record_registering(&self, pending: LastOnline) {
+        self.record_fact(LifecycleFact::Registering(pending)).await;
     }
 
     /// Records the broker's registration, without waiting for the write.

@@ -225,6 +225,37 @@ fn replica_is_not_created_again_while_its_directory_is_absent() {
 }
 
 #[test]
+fn absent_directory_is_no_restored_copy_after_a_registration_that_was_not_recorded() {
+    run(1, |fixture| async move {
+        fixture.complete_move(&[NODE as i32 + 1, 3]).await;
+        fixture.nodes[2].kill();
+        fixture.nodes[NODE].kill();
+        fixture.disk(1).set_absent(true);
+        let others = || [0, 2].map(|dir| fixture.disk(dir).durable());
+        let epochs = |disks: &[crate::disk::Snapshot; 2]| {
+            disks.each_ref().map(|disk| {
+                let file = disk.read(Path::new(".tidemark-registrations")).unwrap();
+                String::from_utf8_lossy(&file).lines().nth(1).unwrap().to_owned()
+            })
+        };
+        let mut before = others();
+        fixture.boot(NODE);
+        while epochs(&others()) == epochs(&before) {
+            before = others();
+            fixture.world.sleep(Duration::from_micros(100)).await;
+        }
+        // The machine has lost power just before the new epoch was durable.
+        fixture.nodes[NODE].power_loss();
+        [0, 2].into_iter().zip(&before).for_each(|(dir, files)| fixture.disk(dir).load(files));
+        fixture.disk(1).set_absent(false);
+        fixture.boot(NODE);
+        fixture.seconds(30).await;
+        let metadata = fixture.call(0, METADATA, &single::one_topic("t")).await;
+        assert_eq!(metadata.topics[0].partitions[0].offline_replicas, [3]);
+    });
+}
+
+#[test]
 fn failed_directory_has_no_open_log_and_takes_no_replica() {
     run(1, |fixture| async move {
         let open = fixture.disk(1).open_files();

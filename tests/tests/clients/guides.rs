@@ -60,8 +60,8 @@ fn directory_on_empty_disk() -> TempDir {
     tempfile::tempdir_in(top).expect("a directory on the tmpfs")
 }
 
-/// Runs the pages in the directory from `home` and in a new network. They need `tools` on the `PATH`, and what
-/// `add_programs` puts beside `tidemark`.
+/// Runs the pages in the directory from `home` and in a new network. They need `tools` on the `PATH`, and
+/// what `add_programs` puts beside `tidemark`.
 fn check(pages: &[&str], home: fn() -> TempDir, tools: &[&str], add_programs: fn(&Path) -> Option<()>) {
     if let Some(programs) = std::env::var_os(PROGRAMS_VARIABLE) {
         return run_pages(Shell::new(home(), Path::new(&programs)), pages);

@@ -44,6 +44,17 @@ impl LastOnline {
         LastOnline(online.iter().map(|id| (*id, (epoch, incarnation))).chain(absent).collect())
     }
 
+    /// The state while `incarnation` waits for its epoch, or `None` if no directory is absent. The `online`
+    /// directories get the latest known epoch, so that the list stays valid if the registration fails.
+    pub fn pending(&self, incarnation: Uuid, online: &[DirectoryId]) -> Option<LastOnline> {
+        let latest = self.latest().filter(|_| self.0.keys().any(|id| !online.contains(id)))?;
+        Some(self.clone().next(latest, incarnation, online))
+    }
+
+    fn latest(&self) -> Option<BrokerEpoch> {
+        self.0.values().map(|(epoch, _)| *epoch).max()
+    }
+
     fn encode(&self) -> String {
         let entry = |(id, (epoch, incarnation))| format!("{id}:{epoch}:{incarnation}");
         Vec::from_iter(self.0.iter().map(|(id, last)| entry((*id, *last)))).join(",")
@@ -84,11 +95,12 @@ impl Registrations {
         self.epoch.is_some_and(|own| own < epoch) && !self.started.contains(&incarnation)
     }
 
-    /// When the node's directories were last online, if this one knows that as of the `registered` epoch.
-    /// After a registration that it has not recorded, any of them may have been online since.
-    pub fn last_online(&self, registered: BrokerEpoch) -> Option<&LastOnline> {
-        let latest = self.last_online.0.values().map(|(epoch, _)| *epoch).max();
-        (latest == Some(registered)).then_some(&self.last_online)
+    /// When the node's directories were last online, if this one knows that as of the registration with `epoch`
+    /// and `incarnation`. After one that it has neither recorded nor expected, any may have been online since.
+    pub fn last_online(&self, epoch: BrokerEpoch, incarnation: Option<Uuid>) -> Option<LastOnline> {
+        let mut known = self.last_online.clone();
+        known.0.values_mut().filter(|last| Some(last.1) == incarnation).for_each(|last| last.0 = epoch);
+        (known.latest() == Some(epoch)).then_some(known)
     }
 
     fn encode(&self) -> String {
@@ -142,6 +154,12 @@ impl<D: Disk> Directory<D> {
         known.started.drain(..known.started.len().saturating_sub(STARTED_MAX));
         self.write_registrations().await?;
         Ok(self.registrations.clone())
+    }
+
+    /// Durably records [`LastOnline::pending`], before the registration is sent.
+    pub async fn record_registering(&mut self, pending: LastOnline) -> Result<(), DiskError> {
+        self.registrations.last_online = pending;
+        self.write_registrations().await
     }
 
     /// Durably records that `incarnation` is registered with `epoch`.

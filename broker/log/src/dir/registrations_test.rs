@@ -97,13 +97,27 @@ fn last_registration_of_an_absent_directory_is_known_until_one_is_missed() {
         let epoch = BrokerEpoch(number.into());
         let next = known.next(epoch, id(number), online);
         finish(start(&disk, number).0.record_registered(id(number), epoch, next)).unwrap();
-        known = start(&disk, 9).1.last_online(epoch).unwrap().clone();
+        known = start(&disk, 9).1.last_online(epoch, Some(id(number))).unwrap();
         assert_eq!(known.of(own), Some((epoch, id(number))));
         assert_eq!(known.of(other), Some((BrokerEpoch(1), id(1))));
     }
-    assert_eq!(start(&disk, 9).1.last_online(BrokerEpoch(4)), None);
+    assert_eq!(start(&disk, 9).1.last_online(BrokerEpoch(4), Some(id(4))), None);
     for number in 4..=4 + ABSENT_MAX as u8 {
         assert_eq!(known.of(other).is_some(), usize::from(number - 4) < ABSENT_MAX, "{number}");
         known = known.next(BrokerEpoch(number.into()), id(number), &[DirectoryId(id(number))]);
     }
+}
+
+#[test]
+fn absent_directory_stays_known_whether_or_not_a_pending_registration_succeeds() {
+    let (disk, own, other) = (MemoryDisk::default(), DirectoryId(id(101)), DirectoryId(id(102)));
+    let known = LastOnline::default().next(BrokerEpoch(1), id(1), &[own, other]);
+    assert_eq!(known.pending(id(2), &[own, other]), None);
+    finish(start(&disk, 2).0.record_registering(known.pending(id(2), &[own]).unwrap())).unwrap();
+    let after = |epoch, number| start(&disk, 9).1.last_online(BrokerEpoch(epoch), Some(id(number)));
+    for known in [after(1, 1), after(5, 2)] {
+        assert_eq!(known.unwrap().of(other), Some((BrokerEpoch(1), id(1))));
+    }
+    assert_eq!(after(5, 2).unwrap().of(own), Some((BrokerEpoch(5), id(2))));
+    assert_eq!(after(6, 3), None);
 }

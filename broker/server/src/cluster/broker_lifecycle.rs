@@ -221,6 +221,9 @@ impl<R: Runtime> Lifecycle<R> {
             }
         }
         let mut accepted = self.check_previous_run().await?;
+        if accepted.is_none() {
+            self.record_registering().await;
+        }
         let epoch = loop {
             match accepted {
                 Some(epoch) => break epoch,

@@ -341,6 +341,7 @@ impl<R: Runtime> CheckpointTask<R> {
                 LifecycleFact::Boot { boot, incarnation } => {
                     self.directory.write_boot(&boot, incarnation, None).await
                 }
+                LifecycleFact::Registering(pending) => self.directory.record_registering(pending).await,
                 LifecycleFact::Registered { incarnation, epoch, last_online } => {
                     self.directory.record_registered(incarnation, epoch, last_online).await
                 }

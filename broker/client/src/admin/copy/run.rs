@@ -144,7 +144,7 @@ impl TopicCopy {
         }
         let indexes = Vec::from_iter(open.iter().map(|(index, _)| **index));
         let starts = offsets(&mut self.target, to, &indexes, OffsetSpec::Earliest).await?;
-        // The last run's records may still be above the high watermark, so the reader waits for the whole log.
+        // The last run's records may be above the high watermark, so the reader waits for the whole log.
         let ends =
             self.target.log_ends(to, &indexes).await.map_err(|error| format!("topic {to}: {error}"))?;
         let mut ranges = BTreeMap::new();

@@ -68,8 +68,8 @@ impl<R: Runtime> Lifecycle<R> {
         if all.iter().flatten().all(|known| known.epoch.is_none()) {
             return Ok(None);
         }
-        let last_online = |registered| {
-            all.iter().flatten().find_map(|known| known.last_online(registered)).cloned().unwrap_or_default()
+        let last_online = |epoch, incarnation| {
+            all.iter().flatten().find_map(|known| known.last_online(epoch, incarnation)).unwrap_or_default()
         };
         // A directory that has failed since the start may have a replica that the others would create again.
         match agreed(&all).filter(|_| self.dirs.online().count() == all.len()) {
@@ -83,7 +83,7 @@ impl<R: Runtime> Lifecycle<R> {
                     ..self.registration.clone()
                 };
                 if self.retry_until_accepted(&lookup).await?.is_some() {
-                    self.previous.last_online = last_online(own_epoch);
+                    self.previous.last_online = last_online(own_epoch, Some(incarnation));
                     return Ok(None);
                 }
             }
@@ -91,14 +91,14 @@ impl<R: Runtime> Lifecycle<R> {
                 let clean =
                     BrokerRegistration { previous_epoch: known.clean_epoch(), ..self.registration.clone() };
                 if let Some(epoch) = self.retry_until_accepted(&clean).await? {
-                    self.previous.last_online = last_online(own_epoch);
+                    self.previous.last_online = last_online(own_epoch, None);
                     return Ok(Some(epoch));
                 }
             }
             _ => {}
         }
         let Some(registered) = self.read_registration().await else { return Ok(None) };
-        self.previous.last_online = last_online(registered.0);
+        self.previous.last_online = last_online(registered.0, Some(registered.1));
         for (index, dir) in self.dirs.online() {
             let own_last = dir.id.and_then(|id| self.previous.last_online.of(id));
             let (registered_epoch, incarnation) = own_last.unwrap_or(registered);
@@ -116,6 +116,17 @@ impl<R: Runtime> Lifecycle<R> {
             dir.checkpoints.record_rollback().await;
         }
         Ok(None)
+    }
+
+    /// Records which directories are absent. Otherwise a process that ends between its registration and
+    /// [`Self::record_registered`] would make them look like restored copies when they return.
+    pub(super) async fn record_registering(&mut self) {
+        let online = Vec::from_iter(self.dirs.online().filter_map(|(_, dir)| dir.id));
+        if let Some(pending) = self.previous.last_online.pending(self.registration.incarnation, &online) {
+            for dir in self.dirs.all_online() {
+                dir.checkpoints.record_registering(pending.clone()).await;
+            }
+        }
     }
 
     /// Records this process's registration in each directory, without waiting for the writes.
