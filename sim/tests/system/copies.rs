@@ -1,7 +1,8 @@
 //! Copies of a topic that are interrupted at random times, while brokers fail and another producer writes to
 //! the target.
 
-use crate::retention::{Fixture, run};
+use crate::admin_requests;
+use crate::retention::{CREATE, Fixture, run};
 use ::client::ClusterConfig;
 use ::client::admin::{Admin, CopyBound, CopyRequest, CopyStatus, TopicCopy, TopicSelection};
 use ::client::consumer::{Consumer, ConsumerConfig, Start};
@@ -9,6 +10,7 @@ use ::client::producer::{Producer, ProducerConfig, Record};
 use ::runtime::Runtime;
 use bytes::Bytes;
 use model::time::Duration;
+use protocol::messages::create_topics::CreatableReplicaAssignment;
 
 const PARTITIONS: i32 = 3;
 const RECORDS: i64 = 600;
@@ -118,7 +120,11 @@ fn continued_copy_waits_for_the_uncommitted_records_of_the_last_run() {
     for node in 1..3 {
         run(node as u64, &[], move |fixture| async move {
             fixture.create("from", PARTITIONS, &[]).await;
-            fixture.create("to", PARTITIONS, &[("min.insync.replicas", "3")]).await;
+            let mut request = admin_requests::create("to", -1, -1, &[("min.insync.replicas", "3")]);
+            let led_by_first =
+                |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![1, 2, 3] };
+            request.topics[0].assignments = (0..PARTITIONS).map(led_by_first).collect();
+            assert_eq!(fixture.call(0, CREATE, &request).await.topics[0].error_code, 0);
             produce(&fixture, "from", "source", 0..RECORDS).await;
             tokio::select! { biased;
                 () = target_grows(&fixture, 0) => fixture.nodes[node].kill(),
