@@ -95,8 +95,8 @@ impl Registrations {
         self.epoch.is_some_and(|own| own < epoch) && !self.started.contains(&incarnation)
     }
 
-    /// When the node's directories were last online, if this one knows that as of the registration with `epoch`
-    /// and `incarnation`. After one that it has neither recorded nor expected, any may have been online since.
+    /// When the node's directories were last online, if this one knows that as of the given registration.
+    /// After one that it has neither recorded nor expected, any of them may have been online since.
     pub fn last_online(&self, epoch: BrokerEpoch, incarnation: Option<Uuid>) -> Option<LastOnline> {
         let mut known = self.last_online.clone();
         known.0.values_mut().filter(|last| Some(last.1) == incarnation).for_each(|last| last.0 = epoch);
