@@ -63,7 +63,7 @@ page = urllib.request.urlopen(f"http://{broker}/metrics").read().decode().splitl
 assert 2_000_000 < float(counted.split()[-1]) < 2_200_000, counted
 assert any(line.startswith('tidemark_client_telemetry_total{user="ANONYMOUS",client_id="busy"') for line in page)
 
-del busy
+busy.close()
 until("the client to leave", lambda: row("busy")["connections"] == 0)
 assert row("busy", "5m")["bytes_in_per_second"] > 5_000
 tidemark("clients unsubscribe producers")
