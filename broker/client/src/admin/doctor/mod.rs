@@ -48,7 +48,7 @@ pub enum Severity {
 /// One way in which the cluster differs from the checklist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// One of [`CHECKS`].
+    /// One of `CHECKS`.
     pub check: &'static str,
     /// How much it matters.
     pub severity: Severity,

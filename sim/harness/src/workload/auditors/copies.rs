@@ -78,6 +78,10 @@ async fn copy(client: &Client, request: &CopyRequest, ms: u64) -> Result<(), Str
     };
     let run = async {
         let planned = TopicCopy::plan(connect().await?, connect().await?, request.clone()).await?;
+        // The run would send a creation that the history lacks.
+        if planned.new_topic.is_some() {
+            return Err("a broker does not know the target yet".to_owned());
+        }
         planned.run(None, &mut |_| true).await.map(drop)
     };
     tokio::select! { biased;
